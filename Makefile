@@ -57,7 +57,7 @@ test: ## Run the unit tests and the simulated circles (6 minutes on two cores)
 
 ##@ The steps that .ci/run adds: most need root and "make setup"
 
-# TEST_FLAGS='-run TestName -v' narrows any target that uses GO_TEST.
+# TEST_FLAGS='-run TestPublicName_ServesHTTPSAndFailsOver -v' narrows any target that uses GO_TEST.
 GO_TEST = $(GO) test -count=1 -vet=off -timeout 85m $(TEST_FLAGS)
 ALL_TAGS := long,e2e,night,bench
 

@@ -17,66 +17,66 @@ import (
 
 // ACCESS.md lists what each kind of credential may do. A test checks it against all routes.
 
-// scope is what a keeper's request needs.
-type scope int
+// accessScope is what a keeper's request needs.
+type accessScope int
 
 const (
-	mayRead   scope = iota // any password of the keeper, also that of an app
-	mayChange              // the password of the keeper's account
+	scopeRead  accessScope = iota // any password of the keeper, also that of an app
+	scopeWrite                    // the password of the keeper's account
 )
 
-// keeperRoutes serves the part of the local API that the keeper of this box may use over the network.
-func (a *Appliance) keeperRoutes(mux *http.ServeMux) {
-	local, read, change := a.localDoor(), a.keepersOnly(mayRead), a.keepersOnly(mayChange)
+// registerKeeperRoutes serves the part of the local API that the keeper of this box may use over the network.
+func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
+	local, read, change := a.localAPIHandler(), a.keeperAuthCheck(scopeRead), a.keeperAuthCheck(scopeWrite)
 	for _, route := range []string{"GET /v1/status", "GET /v1/diary", "GET /v1/update"} {
-		mux.Handle(route, keepersDoor(read, local))
+		mux.Handle(route, guardKeeperRoute(read, local))
 	}
 	for _, route := range []string{"GET /v1/cards", "POST /v1/gifts", "GET /v1/disks", "POST /v1/disks", "POST /v1/update"} {
-		mux.Handle(route, keepersDoor(change, local))
+		mux.Handle(route, guardKeeperRoute(change, local))
 	}
 	monitoring := a.apiConfig()
-	monitoring.Box = func() api.Box {
-		b := a.About()
+	monitoring.BoxInfo = func() api.BoxInfo {
+		b := a.BoxInfo()
 		b.ClaimCode = "" // it would reset the keeper's password
 		return b
 	}
-	withoutCode := api.New(monitoring)
-	mux.Handle("GET /v1/box", keepersDoor(read, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	withoutCode := api.NewHandler(monitoring)
+	mux.Handle("GET /v1/box", guardKeeperRoute(read, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if usesAppPassword(r) {
 			withoutCode.ServeHTTP(w, r)
 		} else {
 			local.ServeHTTP(w, r)
 		}
 	})))
-	mux.Handle("GET /metrics", keepersDoor(func(w http.ResponseWriter, r *http.Request) bool {
+	mux.Handle("GET /metrics", guardKeeperRoute(func(w http.ResponseWriter, r *http.Request) bool {
 		_, key, _ := r.BasicAuth()
-		return a.alarm.OpensFigures(key) || read(w, r)
-	}, status.Metrics(a.watch)))
+		return a.alerter.IsValidMetricsKey(key) || read(w, r)
+	}, status.MetricsHandler(a.statusMonitor)))
 	if a.updater != nil {
-		mux.Handle("/update", a.updater.Door(change))
+		mux.Handle("/update", a.updater.UploadHandler(change))
 	}
 }
 
-// keepersOnly returns a check that lets the keeper of this box through, by name and password. It
+// keeperAuthCheck returns a check that lets the keeper of this box through, by name and password. It
 // answers everybody else.
-func (a *Appliance) keepersOnly(needs scope) func(http.ResponseWriter, *http.Request) bool {
-	auth := dav.NewPasswords(a.accounts, account.Realm, nil)
+func (a *Appliance) keeperAuthCheck(required accessScope) func(http.ResponseWriter, *http.Request) bool {
+	auth := dav.NewPasswordAuthenticator(a.accounts, account.DigestRealm, nil)
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		who, err := auth.Authenticate(w.Header(), r)
 		if err != nil {
-			if needs == mayChange { // Digest knows only app passwords, and clients prefer it
+			if required == scopeWrite { // Digest knows only app passwords, and clients prefer it
 				w.Header()["Www-Authenticate"] = slices.DeleteFunc(w.Header()["Www-Authenticate"], func(c string) bool { return strings.HasPrefix(c, "Digest") })
 			}
-			dav.Refuse(w, i18n.For(r), err, "update.who")
+			dav.WriteAuthError(w, i18n.ForRequest(r), err, "update.who")
 			return false
 		}
 		if me, ok := a.circle.Roster().Box(a.key.BoxID()); !ok || me.Keeper != who {
-			http.Error(w, i18n.For(r).Say("update.keeper"), http.StatusForbidden)
+			http.Error(w, i18n.ForRequest(r).Translate("update.keeper"), http.StatusForbidden)
 			return false
 		}
 		// mutant: an app password administers the box
-		if needs == mayChange && usesAppPassword(r) {
-			http.Error(w, i18n.For(r).Say("update.app-password"), http.StatusForbidden)
+		if required == scopeWrite && usesAppPassword(r) {
+			http.Error(w, i18n.ForRequest(r).Translate("update.app-password"), http.StatusForbidden)
 			return false
 		}
 		return true
@@ -86,33 +86,33 @@ func (a *Appliance) keepersOnly(needs scope) func(http.ResponseWriter, *http.Req
 // usesAppPassword reports whether an authenticated request came with an app password.
 func usesAppPassword(r *http.Request) bool {
 	_, password, basic := r.BasicAuth()
-	return !basic || account.IsDevicePassword(password)
+	return !basic || account.IsAppPassword(password)
 }
 
-// keepersDoor lets a keeper's program through, and no page of another site that has a
+// guardKeeperRoute lets a keeper's program through, and no page of another site that has a
 // browser send what its keeper does not see.
-func keepersDoor(allowed func(http.ResponseWriter, *http.Request) bool, door http.Handler) http.Handler {
+func guardKeeperRoute(allowed func(http.ResponseWriter, *http.Request) bool, next http.Handler) http.Handler {
 	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if allowed(w, r) {
-			door.ServeHTTP(w, r)
+			next.ServeHTTP(w, r)
 		}
 	}))
 }
 
-// inClearFromInternet reports whether a request came from the internet without encryption.
+// isPlaintextFromInternet reports whether a request came from the internet without encryption.
 // Computers at home may have public IPv6 addresses; those do not count.
-func inClearFromInternet(r *http.Request) bool {
+func isPlaintextFromInternet(r *http.Request) bool {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	addr := from.Addr().Unmap()
-	return r.TLS == nil && netaddr.IsPublic(addr) && !lan.Here().AtHome(addr)
+	return r.TLS == nil && netaddr.IsPublic(addr) && !lan.CurrentInterfaces().IsHomeAddr(addr)
 }
 
-// homeOnly refuses requests that come from the internet without encryption, except for /healthz.
-func homeOnly(next http.Handler) http.Handler {
+// rejectInternetPlaintext refuses requests that come from the internet without encryption, except for /healthz.
+func rejectInternetPlaintext(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// mutant: serve plain HTTP to the internet
-		if inClearFromInternet(r) && r.URL.Path != "/healthz" {
-			plainly(w, r, http.StatusForbidden, "refuse.plain-http")
+		if isPlaintextFromInternet(r) && r.URL.Path != "/healthz" {
+			writePlainError(w, r, http.StatusForbidden, "refuse.plain-http")
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -120,4 +120,4 @@ func homeOnly(next http.Handler) http.Handler {
 }
 
 // PageRoutes returns the patterns of all pages, sorted.
-func (a *Appliance) PageRoutes() []string { return a.pages.Routes() }
+func (a *Appliance) PageRoutes() []string { return a.webServer.Routes() }

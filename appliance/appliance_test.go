@@ -21,65 +21,65 @@ import (
 	"redhen/images/layout"
 )
 
-const password = "a good enough password"
+const testPassword = "a good enough password"
 
-// patience is for what takes a moment on a machine that has nothing else to do.
-const patience = 3 * time.Minute
+// testTimeout is for what takes a moment on a machine that has nothing else to do.
+const testTimeout = 3 * time.Minute
 
-// box is a box that runs in this process.
-type box struct {
+// testBox is a box that runs in this process.
+type testBox struct {
 	*Appliance
-	end   context.CancelFunc
-	ended chan error
+	cancel    context.CancelFunc
+	runResult chan error
 }
 
-func config(dir string) Config {
-	return Config{Dir: dir, HTTP: "127.0.0.1:0", Listen: netip.MustParseAddr("127.0.0.1"), PromoteAfter: time.Second}
+func testConfig(dir string) Config {
+	return Config{Dir: dir, HTTPAddr: "127.0.0.1:0", P2PListenIP: netip.MustParseAddr("127.0.0.1"), PromoteAfter: time.Second}
 }
 
-// runBox runs a box until the test ends.
-func runBox(t testing.TB, dir string, change ...func(*Config)) *box {
+// startBox runs a box until the test ends.
+func startBox(t testing.TB, dir string, options ...func(*Config)) *testBox {
 	t.Helper()
-	cfg := config(dir)
-	for _, c := range change {
+	cfg := testConfig(dir)
+	for _, c := range options {
 		c(&cfg)
 	}
 	a, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, end := context.WithCancel(context.Background())
-	b := &box{a, end, make(chan error, 1)}
-	go func() { b.ended <- a.Run(ctx) }()
+	ctx, cancel := context.WithCancel(context.Background())
+	b := &testBox{a, cancel, make(chan error, 1)}
+	go func() { b.runResult <- a.Run(ctx) }()
 	t.Cleanup(func() { b.stop(t) })
 	return b
 }
 
 // stop ends the box; it may be called twice.
-func (b *box) stop(t testing.TB) {
+func (b *testBox) stop(t testing.TB) {
 	t.Helper()
-	b.end()
+	b.cancel()
 	select {
-	case err := <-b.ended:
+	case err := <-b.runResult:
 		if err != nil {
 			t.Errorf("box: %v", err)
 		}
-		b.ended <- nil
-	case <-time.After(patience):
+		b.runResult <- nil
+	case <-time.After(testTimeout):
 		t.Error("the box does not end")
 	}
 }
 
-func (b *box) found(t testing.TB) {
+func (b *testBox) createCircle(t testing.TB) {
 	t.Helper()
-	err := b.Circle().Found(t.Context(), "Hens", circle.Place{House: "Mill Lane", Box: "hen"}, circle.Person{Login: "anna", Password: password})
+	err := b.Circle().Create(t.Context(), "Hens", circle.BoxLocation{House: "Mill Lane", Box: "hen"}, circle.UserDetails{Login: "anna", Password: testPassword})
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// do sends a request of anna's, or of a stranger without a password.
-func (b *box) do(t *testing.T, method, path, pass string, body io.Reader) (status int, header http.Header, text string) {
+// doRequest sends a request of anna's, or of a stranger without a password.
+func (b *testBox) doRequest(t *testing.T, method, path, pass string, body io.Reader) (status int, header http.Header, text string) {
 	t.Helper()
 	req, err := http.NewRequest(method, "http://"+b.Addr()+path, body)
 	if err != nil {
@@ -101,66 +101,66 @@ func (b *box) do(t *testing.T, method, path, pass string, body io.Reader) (statu
 	return resp.StatusCode, resp.Header, string(b2)
 }
 
-func TestDoorsLeadWhereTheyShould(t *testing.T) {
-	b := runBox(t, t.TempDir())
-	b.found(t)
-	if status, _, text := b.do(t, "GET", "/healthz", "", nil); status != 200 || text != "ok\n" {
+func TestFrontends_RouteAndAuthenticateRequests(t *testing.T) {
+	b := startBox(t, t.TempDir())
+	b.createCircle(t)
+	if status, _, text := b.doRequest(t, "GET", "/healthz", "", nil); status != 200 || text != "ok\n" {
 		t.Errorf("healthz: %d %q", status, text)
 	}
-	if status, _, text := b.do(t, "GET", "/", "", nil); status != 200 || !strings.Contains(text, "<html") {
+	if status, _, text := b.doRequest(t, "GET", "/", "", nil); status != 200 || !strings.Contains(text, "<html") {
 		t.Errorf("front page: %d", status)
 	}
-	status, head, _ := b.do(t, "PROPFIND", "/dav/anna/", "", nil)
+	status, head, _ := b.doRequest(t, "PROPFIND", "/dav/anna/", "", nil)
 	if status != 401 || len(head.Values("WWW-Authenticate")) != 2 {
 		t.Errorf("WebDAV without a password: %d, %q", status, head.Values("WWW-Authenticate"))
 	}
-	if status, _, _ := b.do(t, "PROPFIND", "/dav/anna/", "a wrong password", nil); status != 401 {
+	if status, _, _ := b.doRequest(t, "PROPFIND", "/dav/anna/", "a wrong password", nil); status != 401 {
 		t.Errorf("WebDAV with a wrong password: %d", status)
 	}
-	room := regexp.MustCompile(`<D:quota-available-bytes>[1-9]\d+<`)
+	quotaPattern := regexp.MustCompile(`<D:quota-available-bytes>[1-9]\d+<`)
 	for _, path := range []string{"/", "/dav/", "/dav/anna/"} { // Windows begins at the top
-		if status, head, _ := b.do(t, "OPTIONS", path, "", nil); status != 200 || head.Get("MS-Author-Via") != "DAV" {
+		if status, head, _ := b.doRequest(t, "OPTIONS", path, "", nil); status != 200 || head.Get("MS-Author-Via") != "DAV" {
 			t.Errorf("OPTIONS %s: %d, %v", path, status, head)
 		}
-		if status, _, text := b.do(t, "PROPFIND", path, password, nil); status != 207 || !room.MatchString(text) || strings.Contains(text, " 0001 ") {
+		if status, _, text := b.doRequest(t, "PROPFIND", path, testPassword, nil); status != 207 || !quotaPattern.MatchString(text) || strings.Contains(text, " 0001 ") {
 			t.Errorf("WebDAV at %s: %d, want the room there is, and a real date: %s", path, status, text)
 		}
 	}
-	if status, _, _ := b.do(t, "PROPFIND", "/dav/somebody/", password, nil); status != 404 {
+	if status, _, _ := b.doRequest(t, "PROPFIND", "/dav/somebody/", testPassword, nil); status != 404 {
 		t.Errorf("somebody else's space: %d", status)
 	}
-	if status, _, _ := b.do(t, "GET", "/metrics", "", nil); status == 200 {
+	if status, _, _ := b.doRequest(t, "GET", "/metrics", "", nil); status == 200 {
 		t.Error("figures are shown to everybody")
 	}
 }
 
 // What a box was told it knows after a restart: its key, its circle, its files.
-func TestRestartKeepsEverything(t *testing.T) {
+func TestRestart_PreservesKeyCircleAndFiles(t *testing.T) {
 	dir := t.TempDir()
-	b := runBox(t, dir)
-	b.found(t)
-	if status, head, text := b.do(t, "PUT", "/dav/anna/eggs.txt", password, strings.NewReader("three")); status != 201 || head.Get("Redhen-Kept") != "1" {
+	b := startBox(t, dir)
+	b.createCircle(t)
+	if status, head, text := b.doRequest(t, "PUT", "/dav/anna/eggs.txt", testPassword, strings.NewReader("three")); status != 201 || head.Get("Redhen-Kept") != "1" {
 		t.Fatalf("write: %d, kept %q, %s", status, head.Get("Redhen-Kept"), text)
 	}
-	was := b.About()
+	before := b.BoxInfo()
 	b.stop(t)
-	again := runBox(t, dir)
-	if now := again.About(); now.ID != was.ID || now.Circle != "Hens" || now.House != "Mill Lane" || now.Name != "hen" || now.ClaimCode != "" {
-		t.Errorf("after a restart: %+v, was %+v", now, was)
+	restarted := startBox(t, dir)
+	if now := restarted.BoxInfo(); now.ID != before.ID || now.Circle != "Hens" || now.House != "Mill Lane" || now.Name != "hen" || now.ClaimCode != "" {
+		t.Errorf("after a restart: %+v, was %+v", now, before)
 	}
-	if status, _, text := again.do(t, "GET", "/dav/anna/eggs.txt", password, nil); status != 200 || text != "three" {
+	if status, _, text := restarted.doRequest(t, "GET", "/dav/anna/eggs.txt", testPassword, nil); status != 200 || text != "three" {
 		t.Errorf("read after a restart: %d %q", status, text)
 	}
 }
 
 // A request that is under way when the box is told to end gets its answer.
-func TestEndLetsUploadsFinish(t *testing.T) {
-	b := runBox(t, t.TempDir())
-	b.found(t)
+func TestShutdown_LetsUploadsFinish(t *testing.T) {
+	b := startBox(t, t.TempDir())
+	b.createCircle(t)
 	body, send := io.Pipe()
 	type answer struct {
 		status int
-		kept   string
+		copies string
 	}
 	answered := make(chan answer, 1)
 	go func() {
@@ -168,9 +168,9 @@ func TestEndLetsUploadsFinish(t *testing.T) {
 		if err != nil {
 			panic(err)
 		}
-		req.SetBasicAuth("anna", password)
+		req.SetBasicAuth("anna", testPassword)
 		req.Header.Set("Expect", "100-continue") // the body is sent when the door reads it
-		resp, err := (&http.Client{Transport: &http.Transport{ExpectContinueTimeout: patience}}).Do(req)
+		resp, err := (&http.Client{Transport: &http.Transport{ExpectContinueTimeout: testTimeout}}).Do(req)
 		if err != nil {
 			t.Error(err)
 			answered <- answer{}
@@ -180,8 +180,8 @@ func TestEndLetsUploadsFinish(t *testing.T) {
 		answered <- answer{resp.StatusCode, resp.Header.Get("Redhen-Kept")}
 	}()
 	fmt.Fprint(send, "first half, ")
-	b.end()
-	awaitRefused(t, b.Addr())
+	b.cancel()
+	waitUntilRefused(t, b.Addr())
 	fmt.Fprint(send, "second half")
 	send.Close()
 	if got := <-answered; got != (answer{201, "1"}) {
@@ -189,10 +189,10 @@ func TestEndLetsUploadsFinish(t *testing.T) {
 	}
 }
 
-// awaitRefused waits until nobody listens at an address.
-func awaitRefused(t *testing.T, addr string) {
+// waitUntilRefused waits until nobody listens at an address.
+func waitUntilRefused(t *testing.T, addr string) {
 	t.Helper()
-	awaits(t, "nobody listens any more", func() bool {
+	waitUntil(t, "nobody listens any more", func() bool {
 		c, err := net.Dial("tcp", addr)
 		if err == nil {
 			c.Close()
@@ -202,25 +202,25 @@ func awaitRefused(t *testing.T, addr string) {
 }
 
 // What cannot start gives back what it took, and can start later.
-func TestOpenThatFailsLeavesNothing(t *testing.T) {
+func TestOpen_ReleasesResourcesOnFailure(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	cfg := config(dir)
-	cfg.HTTP = l.Addr().String()
+	cfg := testConfig(dir)
+	cfg.HTTPAddr = l.Addr().String()
 	if _, err := Open(cfg); err == nil {
 		t.Fatal("opened on a port that is taken")
 	}
 	l.Close()
-	cfg = config(dir)
+	cfg = testConfig(dir)
 	a, err := Open(cfg)
 	if err != nil {
 		t.Fatalf("open after a failure: %v", err)
 	}
-	ctx, end := context.WithCancel(t.Context())
-	end()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
 	if err := a.Run(ctx); err != nil {
 		t.Errorf("run: %v", err)
 	}
@@ -229,20 +229,20 @@ func TestOpenThatFailsLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestFreshBoxHasACodeUntilItIsClaimed(t *testing.T) {
-	b := runBox(t, t.TempDir())
-	if about := b.About(); about.Claimed || len(about.ClaimCode) != 8 {
+func TestBoxInfo_HasClaimCodeUntilClaimed(t *testing.T) {
+	b := startBox(t, t.TempDir())
+	if about := b.BoxInfo(); about.Claimed || len(about.ClaimCode) != 8 {
 		t.Errorf("fresh box: %+v", about)
 	}
-	b.found(t)
-	if about := b.About(); !about.Claimed || about.ClaimCode != "" {
+	b.createCircle(t)
+	if about := b.BoxInfo(); !about.Claimed || about.ClaimCode != "" {
 		t.Errorf("claimed box: %+v", about)
 	}
 }
 
-func TestSocketIsItsOwnersOnly(t *testing.T) {
+func TestSocket_AccessibleOnlyToOwner(t *testing.T) {
 	dir := t.TempDir()
-	runBox(t, dir)
+	startBox(t, dir)
 	info, err := os.Stat(filepath.Join(dir, api.SocketName))
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("socket: %v, %v; want 0600", info.Mode(), err)
@@ -250,61 +250,61 @@ func TestSocketIsItsOwnersOnly(t *testing.T) {
 }
 
 // Rule: a box of which a part hangs gives no sign of life. Here the node takes no turns yet.
-func TestABoxThatHangsGivesNoSignOfLife(t *testing.T) {
-	a, err := Open(config(t.TempDir()))
+func TestHealthz_SilentWhileNodeHangs(t *testing.T) {
+	a, err := Open(testConfig(t.TempDir()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	ask := func(ctx context.Context) string {
+	probe := func(ctx context.Context) string {
 		w := httptest.NewRecorder()
-		a.signOfLife(w, httptest.NewRequestWithContext(ctx, "GET", "/healthz", nil))
+		a.handleHealthz(w, httptest.NewRequestWithContext(ctx, "GET", "/healthz", nil))
 		return w.Body.String()
 	}
-	brief, end := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer end()
-	if got := ask(brief); got != "" {
+	shortCtx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if got := probe(shortCtx); got != "" {
 		t.Errorf("it says %q", got)
 	}
-	ctx, end := context.WithCancel(context.Background())
-	b := &box{a, end, make(chan error, 1)}
-	go func() { b.ended <- a.Run(ctx) }()
+	ctx, cancel := context.WithCancel(context.Background())
+	b := &testBox{a, cancel, make(chan error, 1)}
+	go func() { b.runResult <- a.Run(ctx) }()
 	t.Cleanup(func() { b.stop(t) })
-	if got := ask(t.Context()); got != "ok\n" {
+	if got := probe(t.Context()); got != "ok\n" {
 		t.Errorf("it says %q", got)
 	}
 }
 
 // Rule: that a box hung, and went on by itself, stands in the diary, once.
-func TestAHangStandsInTheDiary(t *testing.T) {
-	dir, machine := t.TempDir(), boardtest.Tree("pi4")
-	boardtest.Set(machine, layout.Hung[1:], string(layout.HungFile(time.Unix(1_800_000_000, 0))))
-	same := func(cfg *Config) { cfg.Machine = machine }
-	b := runBox(t, dir, same)
-	b.found(t)
+func TestEventLog_RecordsHangOnce(t *testing.T) {
+	dir, machine := t.TempDir(), boardtest.NewFS("pi4")
+	boardtest.SetFile(machine, layout.HangMarkerPath[1:], string(layout.EncodeHangMarker(time.Unix(1_800_000_000, 0))))
+	withMachine := func(cfg *Config) { cfg.MachineFS = machine }
+	b := startBox(t, dir, withMachine)
+	b.createCircle(t)
 	b.stop(t)
 	const sentence = "Hen at Mill Lane did not answer any more, and began anew by itself."
-	said := func(b *box) (n int) {
-		lines, err := b.watch.Diary(nil, 100)
+	countEvents := func(b *testBox) (n int) {
+		lines, err := b.statusMonitor.EventLog(nil, 100)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, l := range lines {
-			if l.What == sentence {
+			if l.Description == sentence {
 				n++
 			}
 		}
 		return n
 	}
-	b = runBox(t, dir, same)
-	for end := time.Now().Add(patience); said(b) == 0; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			lines, err := b.watch.Diary(nil, 100)
+	b = startBox(t, dir, withMachine)
+	for deadline := time.Now().Add(testTimeout); countEvents(b) == 0; time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			lines, err := b.statusMonitor.EventLog(nil, 100)
 			t.Fatalf("the diary does not say so: %+v, %v", lines, err)
 		}
 	}
 	b.stop(t)
-	b = runBox(t, dir, same) // as after a crash: the word is still there
-	if err := b.tellHung(t.Context()); err != nil || said(b) != 1 {
-		t.Errorf("it stands there %d times, %v", said(b), err)
+	b = startBox(t, dir, withMachine) // as after a crash: the word is still there
+	if err := b.reportPreviousHang(t.Context()); err != nil || countEvents(b) != 1 {
+		t.Errorf("it stands there %d times, %v", countEvents(b), err)
 	}
 }

@@ -18,30 +18,30 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// asker is anna at a box on the loopback: her programs, and her browser.
-type asker struct {
+// benchClient is anna at a box on the loopback: her programs, and her browser.
+type benchClient struct {
 	b      *testing.B
-	box    *box
+	box    *testBox
 	client *http.Client
 	buffer []byte
 }
 
-func newAsker(b *testing.B) *asker {
+func newBenchClient(b *testing.B) *benchClient {
 	jar, _ := cookiejar.New(nil) // never fails
-	a := &asker{b, runBox(b, b.TempDir()), &http.Client{Jar: jar}, make([]byte, 1<<20)}
-	a.box.found(b)
-	login := url.Values{"login": {"anna"}, "password": {password}, "to": {"/me"}}
-	a.ask("POST", "/login", strings.NewReader(login.Encode()), "Content-Type", "application/x-www-form-urlencoded")
+	a := &benchClient{b, startBox(b, b.TempDir()), &http.Client{Jar: jar}, make([]byte, 1<<20)}
+	a.box.createCircle(b)
+	login := url.Values{"login": {"anna"}, "password": {testPassword}, "to": {"/me"}}
+	a.doRequest("POST", "/login", strings.NewReader(login.Encode()), "Content-Type", "application/x-www-form-urlencoded")
 	return a
 }
 
-// ask reads a whole answer, and returns its length.
-func (a *asker) ask(method, path string, body io.Reader, header ...string) int64 {
+// doRequest reads a whole answer, and returns its length.
+func (a *benchClient) doRequest(method, path string, body io.Reader, header ...string) int64 {
 	r, err := http.NewRequest(method, "http://"+a.box.Addr()+path, body)
 	if err != nil {
 		a.b.Fatal(err)
 	}
-	r.SetBasicAuth("anna", password)
+	r.SetBasicAuth("anna", testPassword)
 	r.Header.Set("Origin", "http://"+r.Host)
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
@@ -58,8 +58,8 @@ func (a *asker) ask(method, path string, body io.Reader, header ...string) int64
 	return n
 }
 
-// processor runs the loop of a benchmark, and returns the processor time of one turn, without that of the thread which asks.
-func processor(b *testing.B, turn func()) time.Duration {
+// cpuTimePerOp runs the loop of a benchmark, and returns the processor time of one turn, without that of the thread which asks.
+func cpuTimePerOp(b *testing.B, iteration func()) time.Duration {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	used := func(who int) time.Duration {
@@ -72,35 +72,35 @@ func processor(b *testing.B, turn func()) time.Duration {
 	b.ReportAllocs()
 	before := used(syscall.RUSAGE_SELF) - used(syscall.RUSAGE_THREAD)
 	for b.Loop() {
-		turn()
+		iteration()
 	}
 	return (used(syscall.RUSAGE_SELF) - used(syscall.RUSAGE_THREAD) - before) / time.Duration(b.N)
 }
 
 // BenchmarkThousandNames lists a folder of 1,000 photos at each door of a whole box.
 func BenchmarkThousandNames(b *testing.B) {
-	a := newAsker(b)
-	a.ask("MKCOL", "/dav/anna/Summer", nil)
+	a := newBenchClient(b)
+	a.doRequest("MKCOL", "/dav/anna/Summer", nil)
 	for i := range 1000 {
-		a.ask("PUT", fmt.Sprintf("/dav/anna/Summer/IMG_%04d.jpg", i), strings.NewReader(strings.Repeat("x", 1000+i)), "X-OC-Mtime", fmt.Sprint(1_600_000_000+i*9000))
+		a.doRequest("PUT", fmt.Sprintf("/dav/anna/Summer/IMG_%04d.jpg", i), strings.NewReader(strings.Repeat("x", 1000+i)), "X-OC-Mtime", fmt.Sprint(1_600_000_000+i*9000))
 	}
-	for _, door := range [][3]string{
+	for _, frontend := range [][3]string{
 		{"dav", "PROPFIND", "/dav/anna/Summer/"},
 		{"apps", "PROPFIND", "/remote.php/dav/files/anna/Summer/"},
 		{"page", "GET", "/files/anna/Summer"},
 		{"picking", "GET", "/files/anna/Summer?pick"},
 	} {
-		b.Run(door[0], func(b *testing.B) {
+		b.Run(frontend[0], func(b *testing.B) {
 			var n int64
-			took := processor(b, func() { n = a.ask(door[1], door[2], nil, "Depth", "1") })
+			took := cpuTimePerOp(b, func() { n = a.doRequest(frontend[1], frontend[2], nil, "Depth", "1") })
 			b.ReportMetric(took.Seconds()*1000, "cpu-ms/op")
 			b.ReportMetric(float64(n), "answer-B")
 		})
 	}
 }
 
-// film returns bytes in which no chunk is like another.
-func film(size int) []byte {
+// randomBytes returns bytes in which no chunk is like another.
+func randomBytes(size int) []byte {
 	b := make([]byte, size)
 	rand.NewChaCha8([32]byte{}).Read(b)
 	return b
@@ -108,20 +108,20 @@ func film(size int) []byte {
 
 // BenchmarkDownload is the processor time for a gigabyte. GODEBUG=cpu.sha=off plays a Raspberry Pi 4.
 func BenchmarkDownload(b *testing.B) {
-	a := newAsker(b)
-	a.ask("MKCOL", "/dav/anna/Films", nil)
-	a.ask("PUT", "/dav/anna/Films/film.mp4", bytes.NewReader(film(200<<20)))
-	a.ask("PUT", "/dav/anna/photo.jpg", bytes.NewReader(film(3_500_000)))
-	for _, door := range [][2]string{
+	a := newBenchClient(b)
+	a.doRequest("MKCOL", "/dav/anna/Films", nil)
+	a.doRequest("PUT", "/dav/anna/Films/film.mp4", bytes.NewReader(randomBytes(200<<20)))
+	a.doRequest("PUT", "/dav/anna/photo.jpg", bytes.NewReader(randomBytes(3_500_000)))
+	for _, frontend := range [][2]string{
 		{"dav", "/dav/anna/Films/film.mp4"},
 		{"apps", "/remote.php/dav/files/anna/Films/film.mp4"},
 		{"page", "/get/anna/Films/film.mp4"},
 		{"zip", "/zip/anna/Films"},
 		{"photo", "/dav/anna/photo.jpg"},
 	} {
-		b.Run(door[0], func(b *testing.B) {
+		b.Run(frontend[0], func(b *testing.B) {
 			var n int64
-			took := processor(b, func() { n = a.ask("GET", door[1], nil) })
+			took := cpuTimePerOp(b, func() { n = a.doRequest("GET", frontend[1], nil) })
 			b.ReportMetric(took.Seconds()/float64(n)*1e9, "cpu-s/GB")
 		})
 	}
@@ -129,13 +129,13 @@ func BenchmarkDownload(b *testing.B) {
 
 // BenchmarkUpload is the same for a gigabyte that is new to the box. The client's writing is counted, too.
 func BenchmarkUpload(b *testing.B) {
-	a, body, turn := newAsker(b), film(100<<20), uint64(0)
-	took := processor(b, func() {
-		turn++
-		for at := 0; at < len(body); at += chunk.Size {
-			binary.BigEndian.PutUint64(body[at:], turn)
+	a, body, iteration := newBenchClient(b), randomBytes(100<<20), uint64(0)
+	took := cpuTimePerOp(b, func() {
+		iteration++
+		for at := 0; at < len(body); at += chunk.MaxSize {
+			binary.BigEndian.PutUint64(body[at:], iteration)
 		}
-		a.ask("PUT", fmt.Sprintf("/dav/anna/%d.mp4", turn), bytes.NewReader(body))
+		a.doRequest("PUT", fmt.Sprintf("/dav/anna/%d.mp4", iteration), bytes.NewReader(body))
 	})
 	b.ReportMetric(took.Seconds()/float64(len(body))*1e9, "cpu-s/GB")
 }

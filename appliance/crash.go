@@ -10,31 +10,33 @@ import (
 	"redhen/provision/statedir"
 )
 
-// crashNote is the file into which the runtime writes why the process dies, while a box is young. Nothing
+// crashFile is the file into which the runtime writes why the process dies, while a box is young. Nothing
 // catches a panic of any goroutine, so it is the next process that tells. Kills and power cuts write nothing.
 // All of it is done as far as the disk allows: no box stops for it.
-type crashNote string
+type crashFile string
 
-func crashNoteIn(dir string) crashNote { return crashNote(filepath.Join(dir, statedir.Crash)) }
+func crashFileIn(dir string) crashFile {
+	return crashFile(filepath.Join(dir, statedir.CrashReportFile))
+}
 
-// crashedBefore begins the note of a run that follows a crash.
-const crashedBefore = "the run before this one crashed\n"
+// previousCrashHeader begins the note of a run that follows a crash.
+const previousCrashHeader = "the run before this one crashed\n"
 
 // read returns the first line of what the last run died with, and whether the one before died, too.
-func (n crashNote) read() (why string, twice bool) {
+func (n crashFile) read() (cause string, crashedTwice bool) {
 	f, err := os.Open(string(n))
 	if err != nil {
 		return "", false
 	}
 	defer f.Close()
 	b, _ := io.ReadAll(io.LimitReader(f, 512))
-	text, before := strings.CutPrefix(string(b), crashedBefore)
-	why, _, _ = strings.Cut(strings.TrimSpace(text), "\n")
-	return why, before && why != ""
+	text, before := strings.CutPrefix(string(b), previousCrashHeader)
+	cause, _, _ = strings.Cut(strings.TrimSpace(text), "\n")
+	return cause, before && cause != ""
 }
 
-// begin makes it the note of this run.
-func (n crashNote) begin() {
+// startRecording makes it the note of this run.
+func (n crashFile) startRecording() {
 	last, _ := n.read()
 	f, err := os.OpenFile(string(n), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -42,13 +44,13 @@ func (n crashNote) begin() {
 	}
 	defer f.Close() // the runtime has a descriptor of its own
 	if last != "" {
-		f.WriteString(crashedBefore)
+		f.WriteString(previousCrashHeader)
 	}
 	debug.SetCrashOutput(f, debug.CrashOptions{})
 }
 
-// end says that this run did not die young.
-func (n crashNote) end() {
+// stopRecording says that this run did not die young.
+func (n crashFile) stopRecording() {
 	debug.SetCrashOutput(nil, debug.CrashOptions{})
 	os.Remove(string(n))
 }

@@ -11,11 +11,11 @@ import (
 )
 
 // Rule: a box whose process dies soon after every start has a page in between, and is tried again.
-func TestABoxThatDiesHasAPage(t *testing.T) {
-	const dying = "REDHEN_TEST_DYING"
-	if dir := os.Getenv(dying); dir != "" {
-		t.Fatal(Serve(t.Context(), config(dir), func(b api.Box) error {
-			go func() { panic("a bad byte" + b.Stuck.Code + "!") }()
+func TestServe_ShowsFallbackPageAfterCrashLoop(t *testing.T) {
+	const crashEnvVar = "REDHEN_TEST_DYING"
+	if dir := os.Getenv(crashEnvVar); dir != "" {
+		t.Fatal(Serve(t.Context(), testConfig(dir), func(b api.BoxInfo) error {
+			go func() { panic("a bad byte" + b.DegradedReason.Code + "!") }()
 			return nil
 		}))
 	}
@@ -23,14 +23,14 @@ func TestABoxThatDiesHasAPage(t *testing.T) {
 	dir := t.TempDir()
 	for range 2 {
 		box := exec.CommandContext(t.Context(), os.Args[0], "-test.run", t.Name())
-		box.Env = append(os.Environ(), dying+"="+dir)
-		if said, _ := box.CombinedOutput(); !strings.Contains(string(said), "a bad byte!") {
-			t.Fatalf("it does not start at once, or does not die: %s", said)
+		box.Env = append(os.Environ(), crashEnvVar+"="+dir)
+		if output, _ := box.CombinedOutput(); !strings.Contains(string(output), "a bad byte!") {
+			t.Fatalf("it does not start at once, or does not die: %s", output)
 		}
 	}
-	s := serveBox(t, dir)
-	if b := <-s; b.Stuck.Code != degraded.Stopped || !strings.Contains(b.Stuck.Detail, "a bad byte") || b.Pages == "" {
+	s := serveInBackground(t, dir)
+	if b := <-s; b.DegradedReason.Code != degraded.CodeStoppedUnexpectedly || !strings.Contains(b.DegradedReason.Detail, "a bad byte") || b.WebAddress == "" {
 		t.Fatalf("the third start: %+v", b)
 	}
-	s.awaitFree(t)
+	s.waitUntilOperational(t)
 }

@@ -15,65 +15,65 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// floodAgain is how often the diary tells of floods at one relay at most: a relay that
+// minFloodReportInterval is how often the diary tells of floods at one relay at most: a relay that
 // lies does not fill it.
-const floodAgain = 50 * time.Minute
+const minFloodReportInterval = 50 * time.Minute
 
-// floods is when each relay told of one last.
-type floods struct {
-	mu   sync.Mutex
-	told map[ident.BoxID]time.Time
+// floodReportLimiter is when each relay told of one last.
+type floodReportLimiter struct {
+	mu         sync.Mutex
+	lastReport map[ident.BoxID]time.Time
 }
 
-// enter reports whether a relay may tell of a flood now, and has it count.
-func (f *floods) enter(relay ident.BoxID, now time.Time) bool {
+// allowReport reports whether a relay may tell of a flood now, and has it count.
+func (f *floodReportLimiter) allowReport(relay ident.BoxID, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if last, ok := f.told[relay]; ok && now.Sub(last) < floodAgain {
+	if last, ok := f.lastReport[relay]; ok && now.Sub(last) < minFloodReportInterval {
 		return false
 	}
-	if f.told == nil {
-		f.told = map[ident.BoxID]time.Time{}
+	if f.lastReport == nil {
+		f.lastReport = map[ident.BoxID]time.Time{}
 	}
-	f.told[relay] = now
+	f.lastReport[relay] = now
 	return true
 }
 
-// leave has it not count.
-func (f *floods) leave(relay ident.BoxID) {
+// forgetReport has it not count.
+func (f *floodReportLimiter) forgetReport(relay ident.BoxID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.told, relay)
+	delete(f.lastReport, relay)
 }
 
-// tellFlood has the diary say that strangers crowd this box's door.
-func (a *Appliance) tellFlood(f ingress.Flood) {
+// reportLocalFlood has the diary say that strangers crowd this box's door.
+func (a *Appliance) reportLocalFlood(f ingress.FloodReport) {
 	a.log.Warn("visitors turned away", "number", f.Refused)
 	ctx, done := context.WithTimeout(context.Background(), time.Minute)
 	defer done()
-	me := a.self()
+	me := a.ownRosterEntry()
 	house, _ := a.circle.Roster().House(me.House)
-	if err := a.noteFlood(ctx, "visitors-flood", f, "box", me.Name, "house", house.Name); err != nil {
+	if err := a.recordFloodEvent(ctx, "visitors-flood", f, "box", me.Name, "house", house.Name); err != nil {
 		a.log.Warn("diary", "err", err)
 	}
 }
 
-// hearFlood has the diary say that strangers crowd the door of a relay, unless it has
+// handleRelayFloodReport has the diary say that strangers crowd the door of a relay, unless it has
 // just said so.
-func (a *Appliance) hearFlood(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-	held := a.host.HeldRelays()
-	i := slices.IndexFunc(held, func(r addrbook.Rented) bool { return r.Box == from })
+func (a *Appliance) handleRelayFloodReport(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+	held := a.host.ActiveRentedRelays()
+	i := slices.IndexFunc(held, func(r addrbook.RentedRelay) bool { return r.Box == from })
 	if i < 0 {
 		s.Reset()
 		return
 	}
-	err := ingress.HearFlood(ctx, s, func(ctx context.Context, f ingress.Flood) error {
-		if !a.public.floods.enter(from, time.Now()) {
+	err := ingress.HandleFloodReport(ctx, s, func(ctx context.Context, f ingress.FloodReport) error {
+		if !a.public.floodLimiter.allowReport(from, time.Now()) {
 			return nil
 		}
-		err := a.noteFlood(ctx, "relay-flood", f, "at", held[i].At.String())
+		err := a.recordFloodEvent(ctx, "relay-flood", f, "at", held[i].Addr.String())
 		if err != nil {
-			a.public.floods.leave(from)
+			a.public.floodLimiter.forgetReport(from)
 		}
 		return err
 	})
@@ -82,13 +82,13 @@ func (a *Appliance) hearFlood(ctx context.Context, from ident.BoxID, s p2p.Strea
 	}
 }
 
-// noteFlood writes a row of the diary, about pairs of a key and a value.
-func (a *Appliance) noteFlood(ctx context.Context, what string, f ingress.Flood, about ...string) error {
-	e := &circlestate.Entry{What: what, About: map[string]string{"n": strconv.Itoa(f.Refused)}}
-	for pair := range slices.Chunk(about, 2) {
-		e.About[pair[0]] = pair[1]
+// recordFloodEvent writes a row of the diary, about pairs of a key and a value.
+func (a *Appliance) recordFloodEvent(ctx context.Context, kind string, f ingress.FloodReport, attrs ...string) error {
+	e := &circlestate.Event{Type: kind, Attrs: map[string]string{"n": strconv.Itoa(f.Refused)}}
+	for pair := range slices.Chunk(attrs, 2) {
+		e.Attrs[pair[0]] = pair[1]
 	}
-	out, err := a.node.Command(ctx, circlestate.Command{Diary: e})
+	out, err := a.node.ProposeCommand(ctx, circlestate.Command{LogEvent: e})
 	if err == nil && out.Code != circlestate.Done {
 		err = errors.New("the circle refused: " + string(out.Code))
 	}

@@ -19,11 +19,11 @@ import (
 	"redhen/provision/p2p/addrbook"
 )
 
-// crowd has strangers who say nothing sensible come to a door, more than are told of.
-func crowd(t *testing.T, at string) {
+// floodListener has strangers who say nothing sensible come to a door, more than are told of.
+func floodListener(t *testing.T, addr string) {
 	t.Helper()
 	for range 300 { // 200 that are turned away within a minute are a crowd
-		c, err := net.Dial("tcp", at)
+		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			continue // turned away at once
 		}
@@ -34,15 +34,15 @@ func crowd(t *testing.T, at string) {
 }
 
 // Rule: when strangers crowd the door of a relay, the diary of the circle says so, once.
-func TestACrowdAtARelayIsInTheDiary(t *testing.T) {
-	b := runBox(t, t.TempDir())
-	b.found(t)
-	if err := b.SetName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ByHand, Authority: "https://127.0.0.1:1/dir"}); err != nil {
+func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
+	b := startBox(t, t.TempDir())
+	b.createCircle(t)
+	if err := b.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := relay.Open(relay.Config{
-		Dir: t.TempDir(), Listen: netip.MustParseAddr("127.0.0.1"), Circles: []ident.CircleID{b.Circle().Roster().Circle()},
-		HTTPS: "127.0.0.1:0",
+		StateDir: t.TempDir(), ListenIP: netip.MustParseAddr("127.0.0.1"), AllowedCircles: []ident.CircleID{b.Circle().Roster().Circle()},
+		HTTPSAddr: "127.0.0.1:0",
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -54,25 +54,25 @@ func TestACrowdAtARelayIsInTheDiary(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	name, port := r.Name()
+	name, port := r.IDAndPort()
 	at := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(port))
-	b.host.UseRelays([]addrbook.Rented{{Box: name, At: at}}, b.circle.Chain)
-	awaits(t, "the relay knows the name", func() bool { return r.Knows("hens.test") })
-	door, _ := r.Visitors()
-	crowd(t, door)
+	b.host.SetRentedRelays([]addrbook.RentedRelay{{Box: name, Addr: at}}, b.circle.EncodedRosterChain)
+	waitUntil(t, "the relay knows the name", func() bool { return r.ServesHost("hens.test") })
+	relayAddr, _ := r.VisitorAddr()
+	floodListener(t, relayAddr)
 	want := fmt.Sprintf("Strangers crowded the rented relay at %s: 200 or more were turned away.", at)
-	b.says(t, want)
-	again := func(ctx context.Context, _ ident.BoxID, _ string) (p2p.Stream, error) { // as a relay would that began again
+	b.waitForEvent(t, want)
+	openStream := func(ctx context.Context, _ ident.BoxID, _ string) (p2p.Stream, error) { // as a relay would that began again
 		near, far := net.Pipe()
-		go b.hearFlood(ctx, name, pipe{far}) // ends with the stream
-		return pipe{near}, nil
+		go b.handleRelayFloodReport(ctx, name, pipeStream{far}) // ends with the stream
+		return pipeStream{near}, nil
 	}
-	if err := ingress.Tell(t.Context(), again, b.id, ingress.Flood{Refused: 500}); err != nil {
+	if err := ingress.SendFloodReport(t.Context(), openStream, b.id, ingress.FloodReport{Refused: 500}); err != nil {
 		t.Error(err)
 	}
-	lines, err := b.watch.Diary(nil, 10)
-	said := slices.DeleteFunc(lines, func(l status.Line) bool { return !strings.Contains(l.What, "rented relay") })
-	if err != nil || len(said) != 1 {
-		t.Errorf("the diary says so %d times: %+v, %v", len(said), said, err)
+	lines, err := b.statusMonitor.EventLog(nil, 10)
+	events := slices.DeleteFunc(lines, func(l status.EventLine) bool { return !strings.Contains(l.Description, "rented relay") })
+	if err != nil || len(events) != 1 {
+		t.Errorf("the diary says so %d times: %+v, %v", len(events), events, err)
 	}
 }

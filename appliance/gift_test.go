@@ -14,12 +14,12 @@ import (
 	"redhen/provision/seed"
 )
 
-// runWithCard runs a box until the test ends, from a card with settings.
-func runWithCard(t *testing.T, s seed.Seed) *box {
+// startBoxWithCard runs a box until the test ends, from a card with settings.
+func startBoxWithCard(t *testing.T, s seed.Seed) *testBox {
 	t.Helper()
-	cfg := config(t.TempDir())
-	cfg.Boot = t.TempDir()
-	if err := os.WriteFile(filepath.Join(cfg.Boot, "redhen.toml"), seed.Render(s), 0o600); err != nil {
+	cfg := testConfig(t.TempDir())
+	cfg.BootDir = t.TempDir()
+	if err := os.WriteFile(filepath.Join(cfg.BootDir, "redhen.toml"), seed.EncodeTOML(s), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	a, err := Open(cfg)
@@ -27,16 +27,16 @@ func runWithCard(t *testing.T, s seed.Seed) *box {
 		t.Fatal(err)
 	}
 	ctx, end := context.WithCancel(context.Background())
-	b := &box{a, end, make(chan error, 1)}
-	go func() { b.ended <- a.Run(ctx) }()
+	b := &testBox{a, end, make(chan error, 1)}
+	go func() { b.runResult <- a.Run(ctx) }()
 	t.Cleanup(func() { b.stop(t) })
 	return b
 }
 
-// take sends the form by which a friend takes a gift.
-func (b *box) take(t *testing.T, code string) (status int, at string) {
+// acceptGift sends the form by which a friend takes a gift.
+func (b *testBox) acceptGift(t *testing.T, code string) (status int, location string) {
 	t.Helper()
-	form := url.Values{"code": {code}, "person": {"Gil Smith"}, "login": {"gil"}, "password": {password}}
+	form := url.Values{"code": {code}, "person": {"Gil Smith"}, "login": {"gil"}, "password": {testPassword}}
 	req, err := http.NewRequest("POST", "http://"+b.Addr()+"/receive", strings.NewReader(form.Encode()))
 	if err != nil {
 		t.Fatal(err)
@@ -53,40 +53,40 @@ func (b *box) take(t *testing.T, code string) (status int, at string) {
 }
 
 // A gift over real links, from the card to the friend's first log-in.
-func TestAGiftFromTheCardToTheFirstLogin(t *testing.T) {
-	giver := runBox(t, t.TempDir())
-	giver.found(t)
-	p, err := giver.Circle().Gift(circle.Gift{Place: circle.Place{House: "Oak Street", Box: "oak"}, Keeper: "gil", Waived: true})
+func TestGift_FromCardToFirstLogin(t *testing.T) {
+	giver := startBox(t, t.TempDir())
+	giver.createCircle(t)
+	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{House: "Oak Street", Box: "oak"}, RecipientLogin: "gil", PreApproved: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.Seed.TimeZone = "Asia/Tokyo"
-	gift := runWithCard(t, p.Seed)
-	if _, east := gift.now().Zone(); east != 9*3600 {
+	gift := startBoxWithCard(t, p.Seed)
+	if _, east := gift.localTime().Zone(); east != 9*3600 {
 		t.Errorf("the clock of the card's place is %d s east", east)
 	}
-	if status, _, text := gift.do(t, "GET", "/claim?instead=yes", "", nil); status != 200 || !strings.Contains(text, "Code of the box") && !strings.Contains(text, "This box is taken") {
+	if status, _, text := gift.doRequest(t, "GET", "/claim?instead=yes", "", nil); status != 200 || !strings.Contains(text, "Code of the box") && !strings.Contains(text, "This box is taken") {
 		t.Errorf("a gift is claimed without its code: %d", status)
 	}
-	for end := time.Now().Add(patience); !gift.Circle().Unreceived(); {
+	for end := time.Now().Add(testTimeout); !gift.Circle().IsUnclaimedGift(); {
 		if time.Now().After(end) {
-			t.Fatalf("not in after minutes: %+v", gift.Start().State())
+			t.Fatalf("not in after minutes: %+v", gift.FirstBoot().State())
 		}
 		select {
-		case <-gift.Node().News():
+		case <-gift.Node().CircleChanged():
 		case <-time.After(time.Second):
 		}
 	}
-	if status, _ := gift.take(t, "AAAA-AAAA"); status != http.StatusUnprocessableEntity || !gift.Circle().Unreceived() {
+	if status, _ := gift.acceptGift(t, "AAAA-AAAA"); status != http.StatusUnprocessableEntity || !gift.Circle().IsUnclaimedGift() {
 		t.Fatalf("taken with a wrong code: %d", status)
 	}
-	if status, at := gift.take(t, strings.ToLower(p.Code)); status != http.StatusSeeOther || !strings.HasPrefix(at, "/") {
-		t.Fatalf("not taken with the code of the card: %d, to %q", status, at)
+	if status, location := gift.acceptGift(t, strings.ToLower(p.ClaimCode)); status != http.StatusSeeOther || !strings.HasPrefix(location, "/") {
+		t.Fatalf("not taken with the code of the card: %d, to %q", status, location)
 	}
-	if gift.Circle().Unreceived() || gift.Start().HasCode() || gift.About().ClaimCode != "" {
+	if gift.Circle().IsUnclaimedGift() || gift.FirstBoot().HasClaimCode() || gift.BoxInfo().ClaimCode != "" {
 		t.Error("the gift does not know that it was taken")
 	}
-	if _, _, err := giver.Accounts().Login(t.Context(), "gil", password); err != nil {
+	if _, _, err := giver.Accounts().Login(t.Context(), "gil", testPassword); err != nil {
 		t.Errorf("gil cannot log in at the giver's: %v", err)
 	}
 }

@@ -21,8 +21,8 @@ func layers() []string {
 	return []string{"board", "provision", "images", "raftnode", "appliance", "cmd"}
 }
 
-// strangers lists the pairs of layers that do not import each other in either direction.
-func strangers() map[string][]string {
+// independentLayers lists the pairs of layers that do not import each other in either direction.
+func independentLayers() map[string][]string {
 	return map[string][]string{
 		"images":    {"raftnode"},
 		"raftnode":  {"images"},
@@ -30,9 +30,9 @@ func strangers() map[string][]string {
 	}
 }
 
-// fences names, for a dependency, the packages that may import it. A name that
+// allowedImporters names, for a dependency, the packages that may import it. A name that
 // ends in a slash stands for all packages below it.
-func fences() map[string][]string {
+func allowedImporters() map[string][]string {
 	return map[string][]string{
 		"github.com/libp2p/go-libp2p": {"provision/p2p", "provision/p2p/", "provision/p2p/p2ptest", "provision/pair", "provision/p2p/rendezvous", "raftnode/network/transport"},
 		"go.etcd.io/raft/":            {"raftnode", "raftnode/replica/replicadir", "raftnode/replica/replicadir/", "raftnode/fsm/entry", "raftnode/fsm/confstate", "raftnode/storage/raftlog", "raftnode/replica/recovery", "raftnode/network/transport", "raftnode/raftnodetest"},
@@ -52,9 +52,9 @@ func fences() map[string][]string {
 	}
 }
 
-func TestLayersGoOneWay(t *testing.T) {
-	walk(t, func(pkg, path string, f *ast.File) {
-		if rank(pkg) < 0 {
+func TestImports_FollowLayerOrder(t *testing.T) {
+	forEachGoFile(t, func(pkg, path string, f *ast.File) {
+		if layerRank(pkg) < 0 {
 			t.Errorf("%s: %q is no layer", path, pkg)
 		}
 		for _, spec := range f.Imports {
@@ -63,8 +63,8 @@ func TestLayersGoOneWay(t *testing.T) {
 			if rest, ours := strings.CutPrefix(imp, "redhen/"); ours && !mayImport(pkg, rest) && !checksStatus {
 				t.Errorf("%s imports %s: layers go one way", path, rest)
 			}
-			for dep, allowed := range fences() {
-				if strings.HasPrefix(imp, dep) && !matches(pkg, allowed) {
+			for dep, allowed := range allowedImporters() {
+				if strings.HasPrefix(imp, dep) && !matchesPackage(pkg, allowed) {
 					t.Errorf("%s imports %s; only %q may", path, imp, allowed)
 				}
 			}
@@ -81,15 +81,15 @@ func importOrder() map[string]string {
 	}
 }
 
-// rankIn returns the place of a package in the import order of its top-level folder, or -1.
-func rankIn(pkg string) (top string, rank int) {
+// rankWithinLayer returns the place of a package in the import order of its top-level folder, or -1.
+func rankWithinLayer(pkg string) (top string, rank int) {
 	parts := append(strings.Split(pkg, "/"), ".")
 	return parts[0], slices.Index(strings.Fields(importOrder()[parts[0]]), parts[1])
 }
 
 func TestImports_FollowTheOrderWithinALayer(t *testing.T) {
-	walk(t, func(pkg, path string, f *ast.File) {
-		top, own := rankIn(pkg)
+	forEachGoFile(t, func(pkg, path string, f *ast.File) {
+		top, own := rankWithinLayer(pkg)
 		if importOrder()[top] == "" || strings.HasSuffix(path, "_test.go") {
 			return
 		}
@@ -97,7 +97,7 @@ func TestImports_FollowTheOrderWithinALayer(t *testing.T) {
 			t.Errorf("%s: importOrder does not list its folder", path)
 		}
 		for _, spec := range f.Imports {
-			if otherTop, other := rankIn(strings.TrimPrefix(strings.Trim(spec.Path.Value, `"`), "redhen/")); otherTop == top && other > own {
+			if otherTop, other := rankWithinLayer(strings.TrimPrefix(strings.Trim(spec.Path.Value, `"`), "redhen/")); otherTop == top && other > own {
 				t.Errorf("%s imports %s, which is higher", path, spec.Path.Value)
 			}
 		}
@@ -107,7 +107,7 @@ func TestImports_FollowTheOrderWithinALayer(t *testing.T) {
 func TestLayout_HasSmallFoldersAndUniqueNames(t *testing.T) {
 	const maxChildren = 13
 	children, named := map[string]map[string]bool{}, map[string]string{}
-	walk(t, func(pkg, _ string, _ *ast.File) {
+	forEachGoFile(t, func(pkg, _ string, _ *ast.File) {
 		if other := named[path.Base(pkg)]; other != "" && other != pkg {
 			t.Errorf("%s and %s have the same name", pkg, other)
 		}
@@ -127,9 +127,9 @@ func TestLayout_HasSmallFoldersAndUniqueNames(t *testing.T) {
 }
 
 // Work belongs to the parts of a Node, which do not know it.
-func TestTheNodeStaysLight(t *testing.T) {
+func TestRaftnode_ComponentsDoNotReferenceNode(t *testing.T) {
 	uses := 0
-	walk(t, func(pkg, path string, f *ast.File) {
+	forEachGoFile(t, func(pkg, path string, f *ast.File) {
 		if pkg != "raftnode" || strings.HasSuffix(path, "_test.go") {
 			return
 		}
@@ -149,12 +149,12 @@ func TestTheNodeStaysLight(t *testing.T) {
 func mayImport(pkg, imported string) bool {
 	top, _, _ := strings.Cut(pkg, "/")
 	below, _, _ := strings.Cut(imported, "/")
-	return rank(imported) >= 0 && rank(imported) <= rank(pkg) && !slices.Contains(strangers()[top], below)
+	return layerRank(imported) >= 0 && layerRank(imported) <= layerRank(pkg) && !slices.Contains(independentLayers()[top], below)
 }
 
-func TestEveryPackageSaysWhatItIsOnce(t *testing.T) {
+func TestPackages_HaveExactlyOnePackageComment(t *testing.T) {
 	docs := map[string]int{}
-	walk(t, func(pkg, path string, f *ast.File) {
+	forEachGoFile(t, func(pkg, path string, f *ast.File) {
 		if strings.HasSuffix(path, "_test.go") {
 			return
 		}
@@ -173,9 +173,9 @@ func TestEveryPackageSaysWhatItIsOnce(t *testing.T) {
 	}
 }
 
-func TestTopLevelFolders(t *testing.T) {
+func TestLayout_HasOnlyKnownTopLevelFolders(t *testing.T) {
 	allowed := []string{"cmd", "appliance", "board", "raftnode", "provision", "images", "out"}
-	entries, err := os.ReadDir(root)
+	entries, err := os.ReadDir(moduleRoot)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,30 +186,30 @@ func TestTopLevelFolders(t *testing.T) {
 	}
 }
 
-func TestNoWastebasketPackages(t *testing.T) {
+func TestPackages_HaveNoGenericNames(t *testing.T) {
 	banned := []string{"util", "utils", "common", "types", "model", "models", "helpers", "misc"}
-	walk(t, func(pkg, path string, _ *ast.File) {
+	forEachGoFile(t, func(pkg, path string, _ *ast.File) {
 		if slices.Contains(banned, filepath.Base(pkg)) {
 			t.Errorf("%s: a package is one noun", path)
 		}
 	})
 }
 
-const root = ".."
+const moduleRoot = ".."
 
-func matches(pkg string, allowed []string) bool {
+func matchesPackage(pkg string, allowed []string) bool {
 	return slices.ContainsFunc(allowed, func(a string) bool {
 		return pkg == a || strings.HasSuffix(a, "/") && strings.HasPrefix(pkg, a)
 	})
 }
 
-func rank(pkg string) int {
+func layerRank(pkg string) int {
 	top, _, _ := strings.Cut(pkg, "/")
 	return slices.Index(layers(), top)
 }
 
-// walk calls fn for each Go file of the module; test files of package x_test count as x.
-func walk(t *testing.T, fn func(pkg, path string, f *ast.File)) {
+// forEachGoFile calls fn for each Go file of the module; test files of package x_test count as x.
+func forEachGoFile(t *testing.T, fn func(pkg, path string, f *ast.File)) {
 	t.Helper()
 	files, err := parseModule()
 	if err != nil {
@@ -226,7 +226,7 @@ type sourceFile struct {
 }
 
 var parseModule = sync.OnceValues(func() (files []sourceFile, err error) {
-	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+	err = filepath.WalkDir(moduleRoot, func(path string, d fs.DirEntry, err error) error {
 		if d != nil && d.IsDir() && (strings.HasPrefix(d.Name(), ".") && d.Name() != ".." || d.Name() == "testdata" || d.Name() == "out") {
 			return filepath.SkipDir
 		}
@@ -237,7 +237,7 @@ var parseModule = sync.OnceValues(func() (files []sourceFile, err error) {
 		if err != nil {
 			return err
 		}
-		pkg, err := filepath.Rel(root, filepath.Dir(path))
+		pkg, err := filepath.Rel(moduleRoot, filepath.Dir(path))
 		if err != nil {
 			return err
 		}

@@ -17,37 +17,37 @@ import (
 )
 
 // Rule: when strangers crowd the public door, the diary says so.
-func TestACrowdAtTheDoorIsInTheDiary(t *testing.T) {
-	b := runBox(t, t.TempDir(), func(c *Config) { c.HTTPS = "127.0.0.1:0" })
-	b.found(t)
-	crowd(t, b.public.https.Addr().String())
-	b.says(t, "Strangers crowded the door of Mill Lane: 200 or more were turned away.")
+func TestEventLog_RecordsPublicListenerFlood(t *testing.T) {
+	b := startBox(t, t.TempDir(), func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" })
+	b.createCircle(t)
+	floodListener(t, b.public.httpsListener.Addr().String())
+	b.waitForEvent(t, "Strangers crowded the door of Mill Lane: 200 or more were turned away.")
 }
 
-// join brings a fresh box into the circle of another one.
-func (b *box) join(t *testing.T, inviter *box, place circle.Place, login string) {
+// joinWithApproval brings a fresh box into the circle of another one.
+func (b *testBox) joinWithApproval(t *testing.T, inviter *testBox, place circle.BoxLocation, login string) {
 	t.Helper()
 	ticket, err := inviter.Circle().InviteBox(0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer := make(chan error, 1)
+	joinErr := make(chan error, 1)
 	go func() {
-		answer <- b.Circle().Join(t.Context(), ticket.Text(), place, circle.Person{Login: login, Password: password}, func(pair.Progress) {})
+		joinErr <- b.Circle().Join(t.Context(), ticket.Text(), place, circle.UserDetails{Login: login, Password: testPassword}, func(pair.JoinProgress) {})
 	}()
-	desk := inviter.Circle().Desk()
-	awaits(t, "a box asks to join", func() bool { return len(desk.Pending()) == 1 })
-	if err := desk.Approve(t.Context(), b.About().ID); err != nil {
+	desk := inviter.Circle().Inviter()
+	waitUntil(t, "a box asks to join", func() bool { return len(desk.PendingJoins()) == 1 })
+	if err := desk.Approve(t.Context(), b.BoxInfo().ID); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-answer; err != nil {
+	if err := <-joinErr; err != nil {
 		t.Fatal(err)
 	}
 }
 
-// certificateOf makes a certificate for a name and its key, in PEM, of which the last
+// newExpiringCert makes a certificate for a name and its key, in PEM, of which the last
 // third has begun: it should be renewed.
-func certificateOf(t *testing.T, name string) (certificate, key []byte, roots *x509.CertPool) {
+func newExpiringCert(t *testing.T, name string) (certificate, key []byte, roots *x509.CertPool) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -73,34 +73,34 @@ func certificateOf(t *testing.T, name string) (certificate, key []byte, roots *x
 
 // Rule: a box that starts while it is apart serves the certificate that another box
 // obtained, from its own copy, also when it should have been renewed.
-func TestABoxApartServesTheCertificate(t *testing.T) {
-	open := func(c *Config) { c.HTTPS = "127.0.0.1:0" }
-	hen, dir := runBox(t, t.TempDir()), t.TempDir()
-	hen.found(t)
-	duck := runBox(t, dir, open)
-	duck.join(t, hen, circle.Place{House: "Oak Street", Box: "duck"}, "bert")
+func TestPublicListener_ServesCertWhilePartitioned(t *testing.T) {
+	withHTTPS := func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" }
+	hen, dir := startBox(t, t.TempDir()), t.TempDir()
+	hen.createCircle(t)
+	duck := startBox(t, dir, withHTTPS)
+	duck.joinWithApproval(t, hen, circle.BoxLocation{House: "Oak Street", Box: "duck"}, "bert")
 	// The authority is nobody: what is served is what was put here.
-	err := hen.SetName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ByHand, Authority: "https://127.0.0.1:1/dir"})
+	err := hen.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	certificate, key, roots := certificateOf(t, "hens.test")
-	for end, content := range map[string][]byte{"crt": certificate, "key": key, "json": []byte(`{"sans":["hens.test"]}`)} {
-		if err := hen.public.vault.Put(t.Context(), "certs/certificates/127.0.0.1-1-dir/hens.test/hens.test."+end, content); err != nil {
+	certificate, key, roots := newExpiringCert(t, "hens.test")
+	for ext, content := range map[string][]byte{"crt": certificate, "key": key, "json": []byte(`{"sans":["hens.test"]}`)} {
+		if err := hen.public.vault.Put(t.Context(), "certs/certificates/127.0.0.1-1-dir/hens.test/hens.test."+ext, content); err != nil {
 			t.Fatal(err)
 		}
 	}
-	awaits(t, "the certificate comes to the other box", func() bool { return duck.public.certs.Has("hens.test") })
+	waitUntil(t, "the certificate comes to the other box", func() bool { return duck.public.certs.HasValidCert("hens.test") })
 	duck.stop(t)
 	hen.stop(t)
-	duck = runBox(t, dir, open)
+	duck = startBox(t, dir, withHTTPS)
 	var served *tls.Conn
-	awaits(t, "an answer", func() bool {
-		served, err = tls.Dial("tcp", duck.public.https.Addr().String(), &tls.Config{ServerName: "hens.test", RootCAs: roots})
+	waitUntil(t, "an answer", func() bool {
+		served, err = tls.Dial("tcp", duck.public.httpsListener.Addr().String(), &tls.Config{ServerName: "hens.test", RootCAs: roots})
 		return err == nil
 	})
 	served.Close()
-	if _, some := duck.leadsCircle(t.Context()); some {
+	if _, hasLeader := duck.isCircleLeader(t.Context()); hasLeader {
 		t.Error("the box is not apart")
 	}
 }

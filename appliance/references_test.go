@@ -12,28 +12,28 @@ import (
 )
 
 var (
-	namedFile = regexp.MustCompile(`[\w./*:-]+\.(go|md)\b`)
-	linked    = regexp.MustCompile(`\]\(([^)#\s]+)[^)]*\)`)
-	numbered  = regexp.MustCompile(`DESIGN(\.md)?\s*§`)
+	fileNamePattern        = regexp.MustCompile(`[\w./*:-]+\.(go|md)\b`)
+	markdownLinkPattern    = regexp.MustCompile(`\]\(([^)#\s]+)[^)]*\)`)
+	numberedSectionPattern = regexp.MustCompile(`DESIGN(\.md)?\s*§`)
 )
 
 // Rule: a Go or Markdown file that a comment or a text names is in the repository, and so is what a text
 // links to. A file of another project is named by its address, with https://.
-func TestWhatIsNamedExists(t *testing.T) {
-	paths, texts := prose(t)
+func TestReferences_NamedFilesExist(t *testing.T) {
+	paths, texts := collectDocText(t)
 	for from, text := range texts {
 		missing := func(name string) {
 			t.Errorf("%s names %s, which is not there", from, name)
 		}
-		for _, name := range namedFile.FindAllString(text, -1) {
-			if !strings.ContainsAny(name, "*:") && !resolves(paths, from, name) {
+		for _, name := range fileNamePattern.FindAllString(text, -1) {
+			if !strings.ContainsAny(name, "*:") && !referenceExists(paths, from, name) {
 				missing(name)
 			}
 		}
-		if numbered.MatchString(text) {
+		if numberedSectionPattern.MatchString(text) {
 			missing("a numbered section of a design")
 		}
-		for _, link := range linked.FindAllStringSubmatch(text, -1) {
+		for _, link := range markdownLinkPattern.FindAllStringSubmatch(text, -1) {
 			if to := link[1]; path.Ext(from) == ".md" && !strings.Contains(to, ":") && !slices.Contains(paths, path.Join(path.Dir(from), to)) {
 				missing(to)
 			}
@@ -41,8 +41,8 @@ func TestWhatIsNamedExists(t *testing.T) {
 	}
 }
 
-// resolves reports whether a name leads to a file, from the folder of the text or from one above it.
-func resolves(paths []string, from, name string) bool {
+// referenceExists reports whether a name leads to a file, from the folder of the text or from one above it.
+func referenceExists(paths []string, from, name string) bool {
 	for from != "." {
 		if from = path.Dir(from); slices.Contains(paths, path.Join(from, name)) {
 			return true
@@ -51,11 +51,11 @@ func resolves(paths []string, from, name string) bool {
 	return false
 }
 
-// prose returns all paths of the repository and, by path, the Markdown texts and the comments of Go files.
-func prose(t *testing.T) (paths []string, texts map[string]string) {
+// collectDocText returns all paths of the repository and, by path, the Markdown texts and the comments of Go files.
+func collectDocText(t *testing.T) (paths []string, texts map[string]string) {
 	t.Helper()
 	texts = map[string]string{}
-	err := fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(moduleRoot), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -65,14 +65,14 @@ func prose(t *testing.T) (paths []string, texts map[string]string) {
 		if paths = append(paths, name); path.Ext(name) != ".md" || strings.HasPrefix(name, "appliance/feature/site/templates/") { // those are pages, with a test of their own
 			return nil
 		}
-		b, err := os.ReadFile(path.Join(root, name))
+		b, err := os.ReadFile(path.Join(moduleRoot, name))
 		texts[name] = string(b)
 		return err
 	})
 	if err != nil || texts["README.md"] == "" {
 		t.Fatalf("no texts found: %v", err)
 	}
-	walk(t, func(pkg, file string, f *ast.File) {
+	forEachGoFile(t, func(pkg, file string, f *ast.File) {
 		for _, c := range f.Comments {
 			texts[path.Join(pkg, path.Base(file))] += c.Text()
 		}

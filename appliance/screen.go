@@ -21,29 +21,29 @@ import (
 // Panel is what a box shows without a browser. Either may be nil.
 type Panel struct {
 	Screen Display
-	Light  Lamp
+	Light  StatusLight
 }
 
-// Display is a screen; *panel.Frame is one.
+// Display is a screen; *panel.Framebuffer is one.
 type Display interface {
 	Size() (width, height int)
 	Show(*image.RGBA) error
 }
 
-// Lamp is a light; *panel.Lamp is one.
-type Lamp interface{ Show(panel.Light) error }
+// StatusLight is a light; *panel.ActivityLED is one.
+type StatusLight interface{ Show(panel.LEDState) error }
 
 var (
-	_ Display = (*panel.Frame)(nil)
-	_ Lamp    = (*panel.Lamp)(nil)
+	_ Display     = (*panel.Framebuffer)(nil)
+	_ StatusLight = (*panel.ActivityLED)(nil)
 )
 
-// lookAgain is how often the panel looks for what no channel tells: the report.
-const lookAgain = 10 * time.Second
+// panelRefreshInterval is how often the panel looks for what no channel tells: the report.
+const panelRefreshInterval = 10 * time.Second
 
-// showPanel keeps screen and light up to date until ctx ends. A screen that fails is
+// runPanel keeps screen and light up to date until ctx ends. A screen that fails is
 // looked at again later: a box without its screen is still a box.
-func (a *Appliance) showPanel(ctx context.Context) error {
+func (a *Appliance) runPanel(ctx context.Context) error {
 	p := a.cfg.Panel
 	if p.Screen == nil && p.Light == nil {
 		return nil
@@ -52,11 +52,11 @@ func (a *Appliance) showPanel(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var last panel.Screen
-	lit := panel.Unlit
-	for tick := time.NewTicker(lookAgain); ; {
-		news, change := a.news(), a.start.Changed()
-		screen, light := a.panelNow(ctx)
+	var last panel.ScreenContent
+	lastLight := panel.LEDDefault
+	for tick := time.NewTicker(panelRefreshInterval); ; {
+		changed, setupChanged := a.circleChanged(), a.firstBoot.Changed()
+		screen, light := a.currentPanel(ctx)
 		if p.Screen != nil && !reflect.DeepEqual(screen, last) {
 			w, h := p.Screen.Size()
 			img, err := painter.Draw(screen, w, h)
@@ -64,12 +64,12 @@ func (a *Appliance) showPanel(ctx context.Context) error {
 				err = p.Screen.Show(img)
 			}
 			if last = screen; err != nil {
-				last = panel.Screen{}
+				last = panel.ScreenContent{}
 				a.log.Warn("screen", "err", err)
 			}
 		}
-		if p.Light != nil && light != lit {
-			if lit = light; p.Light.Show(light) != nil {
+		if p.Light != nil && light != lastLight {
+			if lastLight = light; p.Light.Show(light) != nil {
 				p.Light = nil // it will not be better the next time
 			}
 		}
@@ -77,62 +77,62 @@ func (a *Appliance) showPanel(ctx context.Context) error {
 		case <-ctx.Done():
 			tick.Stop()
 			return nil
-		case <-news:
-		case <-change:
+		case <-changed:
+		case <-setupChanged:
 		case <-tick.C:
 		}
 	}
 }
 
-// panelNow is what screen and light show now.
-func (a *Appliance) panelNow(ctx context.Context) (panel.Screen, panel.Light) {
-	box, w := a.About(), a.screenWords(ctx)
-	box.Start = api.StartOf(w, a.start.State())
+// currentPanel is what screen and light show now.
+func (a *Appliance) currentPanel(ctx context.Context) (panel.ScreenContent, panel.LEDState) {
+	box, tr := a.BoxInfo(), a.screenTranslator(ctx)
+	box.FirstBoot = api.NewFirstBootStatus(tr, a.firstBoot.State())
 	var report status.Report
-	if box.Claimed && !a.tooOld {
-		report, _ = a.watch.Glance(i18n.With(ctx, w)) // without one there is no sentence
+	if box.Claimed && !a.releaseTooOld {
+		report, _ = a.statusMonitor.CachedReport(i18n.NewContext(ctx, tr)) // without one there is no sentence
 	}
-	link := pageAddress(box.Pages, a.addrs())
-	s := panel.Screen{
-		Name: w.Say("brand"), Address: panel.Labelled{Label: w.Say("screen.open"), Value: link}, Code: panel.Labelled{Label: w.Say("screen.code"), Value: box.ClaimCode},
+	link := lanWebURL(box.WebAddress, a.networkAddrs())
+	s := panel.ScreenContent{
+		Title: tr.Translate("brand"), Address: panel.LabelledValue{Label: tr.Translate("screen.open"), Value: link}, ClaimCode: panel.LabelledValue{Label: tr.Translate("screen.code"), Value: box.ClaimCode},
 	}
 	if box.Name != "" {
-		s.Name = screenName(box.House, box.Name)
-	} else if name := a.plate.Load().Name; name != "" {
-		s.Name = name
+		s.Title = boxDisplayName(box.House, box.Name)
+	} else if name := a.identity.Load().Name; name != "" {
+		s.Title = name
 	}
-	var light panel.Light
-	s.State, light = panelState(w, box, report)
-	if a.tooOld {
-		s.State, light = w.Say("stuck.screen", "head", w.Say("old.waits.head")), panel.Trouble
+	var light panel.LEDState
+	s.StatusText, light = panelSummary(tr, box, report)
+	if a.releaseTooOld {
+		s.StatusText, light = tr.Translate("stuck.screen", "head", tr.Translate("old.waits.head")), panel.LEDError
 	}
-	a.keeperOnScreen(w, &s)
-	if len(box.Start.Words) > 0 {
-		s.State += " " + w.Say("screen.words")
+	a.showKeyRecoveryCode(tr, &s)
+	if len(box.FirstBoot.VerificationWords) > 0 {
+		s.StatusText += " " + tr.Translate("screen.words")
 	}
-	for _, word := range box.Start.Words {
-		s.Words = append(s.Words, w.Picture(word.Text))
+	for _, word := range box.FirstBoot.VerificationWords {
+		s.VerificationWords = append(s.VerificationWords, tr.PairingPictureName(word.Text))
 	}
 	if link != "" {
-		if code, err := qr.Draw(link); err == nil {
+		if code, err := qr.Encode(link); err == nil {
 			s.QR = code
 		}
 	}
-	if a.air != nil {
-		a.air.onScreen(w, &s)
+	if a.wifiControl != nil {
+		a.wifiControl.showHotspotOnScreen(tr, &s)
 	}
 	return s, light
 }
 
-func screenName(house, box string) string {
+func boxDisplayName(house, box string) string {
 	if box == house {
 		return house
 	}
 	return house + ", " + box
 }
 
-// addrs are those of the box; a stand-in asks the machine.
-func (a *Appliance) addrs() (list []netip.AddrPort) {
+// networkAddrs are those of the box; a stand-in asks the machine.
+func (a *Appliance) networkAddrs() (list []netip.AddrPort) {
 	if a.host != nil {
 		return a.host.Addrs()
 	}
@@ -145,72 +145,72 @@ func (a *Appliance) addrs() (list []netip.AddrPort) {
 	return list
 }
 
-// screenWords are in the language of whoever keeps the box, else in that of the country of its
+// screenTranslator are in the language of whoever keeps the box, else in that of the country of its
 // Wi-Fi: nobody tells a screen who reads it.
-func (a *Appliance) screenWords(ctx context.Context) *i18n.Words {
-	if r := a.roster(); r != nil && !a.tooOld {
+func (a *Appliance) screenTranslator(ctx context.Context) *i18n.Translator {
+	if r := a.currentRoster(); r != nil && !a.releaseTooOld {
 		me, _ := r.Box(a.id)
-		if chosen := a.tongues.Of(ctx, me.Keeper); chosen != nil {
+		if chosen := a.languagePrefs.Preferred(ctx, me.Keeper); chosen != nil {
 			return chosen
 		}
-	} else if last := i18n.Named(a.plate.Load().Lang); last != nil {
+	} else if last := i18n.ForLanguage(a.identity.Load().Lang); last != nil {
 		return last
 	}
-	if a.air != nil {
-		return i18n.Spoken(a.air.Country())
+	if a.wifiControl != nil {
+		return i18n.ForCountry(a.wifiControl.Country())
 	}
 	return i18n.English()
 }
 
-// panelState says how the box is, in a sentence and by the light.
-func panelState(w *i18n.Words, b api.Box, r status.Report) (string, panel.Light) {
+// panelSummary says how the box is, in a sentence and by the light.
+func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, panel.LEDState) {
 	switch {
-	case !b.Stuck.IsZero():
-		return w.Say("stuck.screen", "head", b.Stuck.Head(w)), panel.Trouble
-	case b.Start.Doing == firstboot.Looking, b.Start.Doing == firstboot.Entering, b.Start.Doing == firstboot.Founding, b.Start.Doing == firstboot.Resetting:
-		return b.Start.Sentence, panel.Busy
-	case b.Start.Doing != firstboot.Nothing:
-		return b.Start.Sentence, panel.Person
-	case b.Left:
-		return w.Say("screen.left"), panel.Person
+	case !b.DegradedReason.IsZero():
+		return tr.Translate("stuck.screen", "head", b.DegradedReason.Heading(tr)), panel.LEDError
+	case b.FirstBoot.Phase == firstboot.StageSearching, b.FirstBoot.Phase == firstboot.StageJoining, b.FirstBoot.Phase == firstboot.StageCreatingCircle, b.FirstBoot.Phase == firstboot.StageResettingPassword:
+		return b.FirstBoot.Message, panel.LEDBusy
+	case b.FirstBoot.Phase != firstboot.StageIdle:
+		return b.FirstBoot.Message, panel.LEDActionNeeded
+	case b.HasLeftCircle:
+		return tr.Translate("screen.left"), panel.LEDActionNeeded
 	case !b.Claimed:
-		text := w.Say("screen.nobody")
-		if b.ClaimCode == "" && !b.Paper { // a gift that no code opens
-			text = w.Say("hello.gift.broken")
+		text := tr.Translate("screen.nobody")
+		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // a gift that no code opens
+			text = tr.Translate("hello.gift.broken")
 		}
-		if len(b.Start.Problems) > 0 {
-			text = w.Say("screen.card", "problem", i18n.Ended(b.Start.Problems[0])) + " " + text
+		if len(b.FirstBoot.Problems) > 0 {
+			text = tr.Translate("screen.card", "problem", i18n.EnsureFullStop(b.FirstBoot.Problems[0])) + " " + text
 		}
-		return text, panel.Person
-	case b.Gift:
-		return w.Say("screen.gift"), panel.Person
+		return text, panel.LEDActionNeeded
+	case b.IsGift:
+		return tr.Translate("screen.gift"), panel.LEDActionNeeded
 	}
 	switch r.Safe {
-	case status.Yes:
-		return r.Sentence, panel.Fine
-	case status.No:
-		return r.Sentence, panel.Trouble
+	case status.VerdictSafe:
+		return r.SummaryText, panel.LEDSafe
+	case status.VerdictUnsafe:
+		return r.SummaryText, panel.LEDError
 	}
-	return r.Sentence, panel.Busy
+	return r.SummaryText, panel.LEDBusy
 }
 
-// pageAddress is the link to the pages that a phone in the house can open: at the
+// lanWebURL is the link to the pages that a phone in the house can open: at the
 // address that the box has there; empty when there is none.
-func pageAddress(pages string, addrs []netip.AddrPort) string {
-	host, port, err := net.SplitHostPort(pages)
+func lanWebURL(listenAddr string, addrs []netip.AddrPort) string {
+	host, port, err := net.SplitHostPort(listenAddr)
 	if err != nil {
 		return ""
 	}
 	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
 		host = ""
 		for _, a := range addrs {
-			own := a.Addr().Unmap()
-			if near := own.IsPrivate() || !netaddr.IsPublic(own); near && own.Is4() && !own.IsLoopback() {
-				host = own.String()
+			addr := a.Addr().Unmap()
+			if isLocal := addr.IsPrivate() || !netaddr.IsPublic(addr); isLocal && addr.Is4() && !addr.IsLoopback() {
+				host = addr.String()
 				break
 			}
-			if host == "" && !own.IsLoopback() {
-				host = own.String() // public, or IPv6: better than nothing
+			if host == "" && !addr.IsLoopback() {
+				host = addr.String() // public, or IPv6: better than nothing
 			}
 		}
 	}

@@ -24,107 +24,107 @@ import (
 // says why at its doors, on its screen and by its light, and it is tried again; so it is after two processes
 // in a row that crashed soon after their start. Started is told of each of them once its ports are open.
 //
-// Serve ends with update.ErrRestart; with what whoever started it has to mend: a port, an address, statedir.ErrInUse;
+// Serve ends with update.ErrRestartRequired; with what whoever started it has to mend: a port, an address, statedir.ErrInUse;
 // and with whatever ends a release on trial, so that the one before comes back. A box that is too old
-// ends with ErrTooOld: when ctx does, and at once where it has no pages.
-func Serve(ctx context.Context, cfg Config, started func(api.Box) error) error {
+// ends with ErrReleaseTooOld: when ctx does, and at once where it has no pages.
+func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) error {
 	if err := cfg.validate(); err != nil {
 		return err
 	}
-	s := &service{cfg: cfg, started: started, relieve: func() {}}
-	defer func() { s.relieve() }()
-	if why, twice := crashNoteIn(cfg.Dir).read(); twice && !s.onTrial() {
-		s.pause = longestPause * cfg.TryAgain // time enough to be read, and for heedCard
-		if err := s.halt(ctx, degraded.Reason{Code: degraded.Stopped, Detail: why}); err != nil {
+	s := &supervisor{cfg: cfg, onStarted: started, stopFallback: func() {}}
+	defer func() { s.stopFallback() }()
+	if reason, crashedTwice := crashFileIn(cfg.Dir).read(); crashedTwice && !s.isReleaseOnTrial() {
+		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // time enough to be read, and for handleCardResetRequest
+		if err := s.waitInFallback(ctx, degraded.Reason{Code: degraded.CodeStoppedUnexpectedly, Detail: reason}); err != nil {
 			return err
 		}
 	}
 	for ctx.Err() == nil {
-		code, err := s.try(ctx)
+		code, err := s.runOnce(ctx)
 		switch {
-		case errors.Is(err, raftnode.ErrAnew), code == degraded.Stopped && errors.Is(err, ErrTooOld):
+		case errors.Is(err, raftnode.ErrRestartRequired), code == degraded.CodeStoppedUnexpectedly && errors.Is(err, ErrReleaseTooOld):
 			continue
-		case err == nil || ctx.Err() != nil || s.endsWith(err):
+		case err == nil || ctx.Err() != nil || s.isFatal(err):
 			return err
 		}
-		if err := s.halt(ctx, reasonOf(err, code)); err != nil {
+		if err := s.waitInFallback(ctx, degradedReasonFor(err, code)); err != nil {
 			return err
 		}
-		if ctx.Err() != nil && errors.Is(err, ErrTooOld) {
+		if ctx.Err() != nil && errors.Is(err, ErrReleaseTooOld) {
 			return err
 		}
 	}
 	return nil
 }
 
-// service is a box through its starts.
-type service struct {
-	cfg     Config
-	started func(api.Box) error
-	standIn *Appliance    // nil while there is none
-	relieve func()        // ends it
-	pause   time.Duration // before the last try
+// supervisor is a box through its starts.
+type supervisor struct {
+	cfg          Config
+	onStarted    func(api.BoxInfo) error
+	fallback     *Appliance    // nil while there is none
+	stopFallback func()        // ends it
+	retryDelay   time.Duration // before the last try
 }
 
-// callersError is one that no further try mends: whoever started the box has to.
-type callersError struct{ error }
+// permanentError is one that no further try mends: whoever started the box has to.
+type permanentError struct{ error }
 
-func (e callersError) Unwrap() error { return e.error }
+func (e permanentError) Unwrap() error { return e.error }
 
 const (
-	// ranWell is how long a box must have run for its end not to count as one of a row.
-	ranWell = 10 * time.Minute
-	// young is the same for a crash: a box that runs longer is of more use than its stand-in.
-	young = time.Minute
-	// longestPause is so many times the first.
-	longestPause = 6
+	// stableRunDuration is how long a box must have run for its end not to count as one of a row.
+	stableRunDuration = 10 * time.Minute
+	// earlyCrashWindow is the same for a crash: a box that runs longer is of more use than its stand-in.
+	earlyCrashWindow = time.Minute
+	// maxBackoffFactor is so many times the first.
+	maxBackoffFactor = 6
 )
 
-// try opens the box and runs it; the code tells which of them ended.
-func (s *service) try(ctx context.Context) (degraded.Code, error) {
-	note := crashNoteIn(s.cfg.Dir)
-	if !s.onTrial() { // else the release before would be blamed
-		note.begin()
+// runOnce opens the box and runs it; the code tells which of them ended.
+func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
+	crash := crashFileIn(s.cfg.Dir)
+	if !s.isReleaseOnTrial() { // else the release before would be blamed
+		crash.startRecording()
 	}
-	a, err := open(s.cfg, s.relieve)
+	a, err := openAppliance(s.cfg, s.stopFallback)
 	if err != nil {
-		note.end()
-		return degraded.NoStart, err
+		crash.stopRecording()
+		return degraded.CodeStartFailed, err
 	}
-	defer time.AfterFunc(young, note.end).Stop()
-	if err := s.tell(a); err != nil {
+	defer time.AfterFunc(earlyCrashWindow, crash.stopRecording).Stop()
+	if err := s.notifyStarted(a); err != nil {
 		a.close()
-		return degraded.NoStart, err
+		return degraded.CodeStartFailed, err
 	}
-	begun := time.Now()
+	startTime := time.Now()
 	err = a.Run(ctx)
-	note.end() // not deferred: a panic would do it, too
-	if time.Since(begun) > ranWell {
-		s.pause = 0
+	crash.stopRecording() // not deferred: a panic would do it, too
+	if time.Since(startTime) > stableRunDuration {
+		s.retryDelay = 0
 	}
-	return degraded.Stopped, err
+	return degraded.CodeStoppedUnexpectedly, err
 }
 
-// tell tells of a start. The pages stay where they were told to be, also where any port would do.
-func (s *service) tell(a *Appliance) error {
-	if _, port, _ := net.SplitHostPort(s.cfg.HTTP); port == "0" {
-		s.cfg.HTTP = a.Addr()
+// notifyStarted tells of a start. The pages stay where they were told to be, also where any port would do.
+func (s *supervisor) notifyStarted(a *Appliance) error {
+	if _, port, _ := net.SplitHostPort(s.cfg.HTTPAddr); port == "0" {
+		s.cfg.HTTPAddr = a.Addr()
 	}
-	if err := s.started(a.About()); err != nil {
-		return callersError{err}
+	if err := s.onStarted(a.BoxInfo()); err != nil {
+		return permanentError{err}
 	}
 	return nil
 }
 
-func (s *service) endsWith(err error) bool {
-	_, callers := errors.AsType[callersError](err)
-	if callers || errors.Is(err, statedir.ErrInUse) || errors.Is(err, ErrPublicDoor) || errors.Is(err, update.ErrRestart) {
+func (s *supervisor) isFatal(err error) bool {
+	_, permanent := errors.AsType[permanentError](err)
+	if permanent || errors.Is(err, statedir.ErrInUse) || errors.Is(err, ErrPublicListener) || errors.Is(err, update.ErrRestartRequired) {
 		return true
 	}
-	return s.onTrial() || s.cfg.Update == nil && errors.Is(err, ErrTooOld) && s.cfg.HTTP == ""
+	return s.isReleaseOnTrial() || s.cfg.Update == nil && errors.Is(err, ErrReleaseTooOld) && s.cfg.HTTPAddr == ""
 }
 
-func (s *service) onTrial() bool {
+func (s *supervisor) isReleaseOnTrial() bool {
 	if s.cfg.Update == nil {
 		return false
 	}
@@ -132,19 +132,19 @@ func (s *service) onTrial() bool {
 	return trial && err == nil // else it is not confirmed either, and goes when its time is up
 }
 
-func reasonOf(err error, code degraded.Code) degraded.Reason {
+func degradedReasonFor(err error, code degraded.Code) degraded.Reason {
 	switch {
-	case errors.Is(err, ErrTooOld):
-		code = degraded.TooOld
-	case errors.Is(err, keyfile.ErrLost):
-		code = degraded.KeyAndRecords
+	case errors.Is(err, ErrReleaseTooOld):
+		code = degraded.CodeSoftwareTooOld
+	case errors.Is(err, keyfile.ErrKeyLost):
+		code = degraded.CodeNoBoxKeyOrCircleState
 	}
-	return degraded.By(err, code)
+	return degraded.FromError(err, code)
 }
 
-// halt has the stand-in say why, and returns when it is time for the next try. The stand-in stays during that.
-func (s *service) halt(ctx context.Context, why degraded.Reason) error {
-	unlock, err := statedir.Acquire(s.cfg.Dir)
+// waitInFallback has the stand-in say why, and returns when it is time for the next try. The stand-in stays during that.
+func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason) error {
+	unlock, err := statedir.AcquireLock(s.cfg.Dir)
 	if errors.Is(err, statedir.ErrInUse) {
 		return err
 	}
@@ -153,75 +153,77 @@ func (s *service) halt(ctx context.Context, why degraded.Reason) error {
 	}
 	locked := err == nil // only then is the socket ours to take
 	var socket net.Listener
-	if locked && (s.standIn == nil || s.standIn.socket == nil) {
-		if socket, err = s.cfg.Socket(s.cfg.Dir); err == nil {
-			s.relieve() // for one that takes commands
+	if locked && (s.fallback == nil || s.fallback.socketListener == nil) {
+		if socket, err = s.cfg.ListenSocket(s.cfg.Dir); err == nil {
+			s.stopFallback() // for one that takes commands
 		}
 	}
-	if err != nil && why.AnewHelps() { // it would mend neither, nor would the command arrive
-		why = degraded.By(err, degraded.NoFolder)
+	if err != nil && reason.IsFixedByReset() { // it would mend neither, nor would the command arrive
+		reason = degraded.FromError(err, degraded.CodeStateDirUnusable)
 	}
-	if s.standIn == nil || s.standIn.Stuck() != why {
-		s.cfg.Logger.Error("box is stuck, and tries again", "err", why.Detail)
+	if s.fallback == nil || s.fallback.DegradedReason() != reason {
+		s.cfg.Logger.Error("box is stuck, and tries again", "err", reason.Detail)
 	}
-	if s.standIn == nil {
-		if err := s.standBy(ctx, why, locked, socket); err != nil {
+	if s.fallback == nil {
+		if err := s.startFallback(ctx, reason, locked, socket); err != nil {
 			return err
 		}
 	}
-	s.standIn.halted.Store(&why)
-	s.pause = min(cmp.Or(2*s.pause, s.cfg.TryAgain), longestPause*s.cfg.TryAgain)
+	s.fallback.fallbackReason.Store(&reason)
+	s.retryDelay = min(cmp.Or(2*s.retryDelay, s.cfg.RetryDelay), maxBackoffFactor*s.cfg.RetryDelay)
 	select {
 	case <-ctx.Done():
-	case <-s.standIn.anew:
-	case <-time.After(s.pause):
+	case <-s.fallback.resetSignal:
+	case <-time.After(s.retryDelay):
 	}
 	return nil
 }
 
-// standBy starts a stand-in: a box that has nothing but its doors, its radio and its panel. Without
+// startFallback starts a stand-in: a box that has nothing but its doors, its radio and its panel. Without
 // a socket commands read its notice.
-func (s *service) standBy(ctx context.Context, why degraded.Reason, locked bool, socket net.Listener) error {
-	a, p := newAppliance(s.cfg), readPlate(s.cfg.Dir)
-	a.halted.Store(&why)
-	a.plate.Store(&p)
-	a.socket = socket
-	ctx, end := context.WithCancel(ctx)
+func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, locked bool, socket net.Listener) error {
+	a, p := newAppliance(s.cfg), readIdentityRecord(s.cfg.Dir)
+	a.fallbackReason.Store(&reason)
+	a.identity.Store(&p)
+	a.socketListener = socket
+	ctx, cancel := context.WithCancel(ctx)
 	var group errgroup.Group // no part ends the others
-	s.standIn, s.relieve = a, sync.OnceFunc(func() {
-		end()
+	s.fallback, s.stopFallback = a, sync.OnceFunc(func() {
+		cancel()
 		if err := group.Wait(); err != nil {
 			a.log.Warn("stand-in", "err", err)
 		}
 		a.close()
-		s.standIn = nil
+		s.fallback = nil
 	})
-	if notice, err := api.ListenNotice(a.cfg.Dir); err == nil {
-		group.Go(func() error { api.ServeNotice(ctx, notice, a.Stuck); return nil })
+	if notice, err := api.ListenDegradedNotice(a.cfg.Dir); err == nil {
+		group.Go(func() error { api.ServeDegradedNotice(ctx, notice, a.DegradedReason); return nil })
 	} else if !locked && errors.Is(err, syscall.EADDRINUSE) {
 		return statedir.ErrInUse
 	}
-	if err := a.listen(); err != nil {
+	if err := a.openHTTPListener(); err != nil {
 		return err
 	}
-	a.openCard()
-	if a.http != nil {
-		group.Go(func() error { return a.serveDoor(ctx, a.http, a.air.atDoor(a.publicGate(nil), a.claimed)) })
+	a.openFirstBoot()
+	if a.httpListener != nil {
+		group.Go(func() error {
+			return a.serveListener(ctx, a.httpListener, a.wifiControl.withCaptivePortal(a.gateNetworkHandler(nil), a.mayHaveKeeper))
+		})
 	}
 	if socket != nil {
-		group.Go(func() error { return a.serveDoor(ctx, socket, a.localGate(nil)) })
+		group.Go(func() error { return a.serveListener(ctx, socket, a.gateLocalAPI(nil)) })
 	}
-	a.beFound(ctx, &group)
-	return s.tell(a)
+	a.startRescueServices(ctx, &group)
+	return s.notifyStarted(a)
 }
 
-// listen opens the port of the pages, where there are any.
-func (a *Appliance) listen() (err error) {
-	if a.cfg.HTTP == "" {
+// openHTTPListener opens the port of the pages, where there are any.
+func (a *Appliance) openHTTPListener() (err error) {
+	if a.cfg.HTTPAddr == "" {
 		return nil
 	}
-	if a.http, err = a.cfg.Door("tcp", a.cfg.HTTP); err != nil {
-		return callersError{fmt.Errorf("open the pages: %w", err)}
+	if a.httpListener, err = a.cfg.ListenHTTP("tcp", a.cfg.HTTPAddr); err != nil {
+		return permanentError{fmt.Errorf("open the pages: %w", err)}
 	}
 	return nil
 }

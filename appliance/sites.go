@@ -7,19 +7,19 @@ import (
 	"redhen/appliance/frontend/sitehost/webxdc"
 )
 
-// newGate returns what stands before the sites.
-func (a *Appliance) newGate() *access.Gate {
+// newSiteGate returns what stands before the sites.
+func (a *Appliance) newSiteGate() *access.Gate {
 	return access.New(access.Config{
-		Sites: a.Sites(), Server: a.public.line.Sites(a.siteServer()), Tickets: a.accounts, Links: a.links, Tongues: a.tongues, Logger: a.log,
-		Own: func(host string) bool { return a.pages.OwnHost(host) }, Names: a.public.domain.Names, SiteOf: a.public.hosts.SiteOf, Hosts: a.public.hosts.Of,
+		Sites: a.Sites(), Server: a.public.shaper.WrapSiteServer(a.newSiteServer()), Tickets: a.accounts, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
+		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.public.domain.HostNames, SiteForHost: a.public.siteHosts.SiteNameForHost, SiteHosts: a.public.siteHosts.HostsForSite,
 	})
 }
 
-// siteServer answers those whom the gate has let in.
-func (a *Appliance) siteServer() site.Server {
+// newSiteServer answers those whom the gate has let in.
+func (a *Appliance) newSiteServer() site.Server {
 	houses := func() int { return len(a.circle.Roster().Houses()) }
-	return webxdc.New(webxdc.Config{Sites: a.Sites(), Houses: houses, Previews: a.shared.previews, Now: a.now}, render.New(a.Sites()))
+	return webxdc.New(webxdc.Config{Sites: a.Sites(), HouseCount: houses, Thumbnails: a.shared.thumbnails, Now: a.localTime}, render.New(a.Sites()))
 }
 
-// Gate returns what stands before the sites; nil at a box without pages.
-func (a *Appliance) Gate() *access.Gate { return a.siteGate }
+// SiteGate returns what stands before the sites; nil at a box without pages.
+func (a *Appliance) SiteGate() *access.Gate { return a.siteGate }

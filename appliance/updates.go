@@ -25,169 +25,169 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// tried is what statedir.Installed says.
-type tried struct {
-	Release string        `json:"release"`
-	Number  uint64        `json:"number"`
-	At      time.Time     `json:"at,omitzero"`
-	Links   []ident.BoxID `json:"links,omitempty"` // that were up before
+// updateAttempt is what statedir.InstalledUpdateFile says.
+type updateAttempt struct {
+	Release        string        `json:"release"`
+	Number         uint64        `json:"number"`
+	At             time.Time     `json:"at,omitzero"`
+	ReachablePeers []ident.BoxID `json:"links,omitempty"` // that were up before
 }
 
-// openUpdates opens the updater, where the box follows releases.
-func (a *Appliance) openUpdates() error {
+// openUpdater opens the updater, where the box follows releases.
+func (a *Appliance) openUpdater() error {
 	if a.cfg.Update == nil {
 		return nil
 	}
 	cfg := *a.cfg.Update
-	cfg.Healthy, cfg.Log, cfg.Installed = a.healthy, a.log, a.rememberUpdate
-	cfg.Dir, cfg.Turn = filepath.Join(a.cfg.Dir, statedir.Updates), a.turn
-	cfg.Level = func() uint64 {
-		agreed, _, err := a.circle.Formats()
+	cfg.CheckHealth, cfg.Logger, cfg.OnInstalled = a.checkHealth, a.log, a.saveUpdateAttempt
+	cfg.StoreDir, cfg.SetUpdateLease = filepath.Join(a.cfg.Dir, statedir.UpdatesDir), a.setUpdateLock
+	cfg.FormatLevel = func() uint64 {
+		agreed, _, err := a.circle.FormatLevels()
 		if err != nil {
 			a.log.Warn("formats of the circle", "err", err)
-			return layout.Level // what runs is not too old
+			return layout.FormatLevel // what runs is not too old
 		}
 		return agreed
 	}
 	a.updater = update.New(cfg)
-	if _, ok := cfg.Card(); ok {
-		a.disks = &dataDisks{Box: &datadisk.Box{Disks: a.cfg.Machine, Card: layout.DataDir, State: a.cfg.Dir}, updater: a.updater}
+	if _, ok := cfg.CardSystem(); ok {
+		a.dataDisks = &dataDiskManager{Manager: &datadisk.Manager{RootFS: a.cfg.MachineFS, CardDataDir: layout.DataDir, StateDir: a.cfg.Dir}, updater: a.updater}
 	}
-	a.host.Handle(update.Protocol, p2p.Departed, a.updater.Serve)     // who was given up may need it to come home
-	if t, ok := a.lastTried(); ok && t.Number != cfg.Running.Number { // also where no diary will hear of it
-		if _, err := a.updater.NoteFailed(t.Number, t.At); err != nil {
+	a.host.Handle(update.Protocol, p2p.AllowDeparted, a.updater.HandleStream) // who was given up may need it to come home
+	if t, ok := a.loadUpdateAttempt(); ok && t.Number != cfg.Running.Number { // also where no diary will hear of it
+		if _, err := a.updater.RecordFailure(t.Number, t.At); err != nil {
 			a.log.Warn("release that did not do well", "err", err)
 		}
 	}
 	return nil
 }
 
-// turnFor is how long an update may take until another box may begin with one.
-const turnFor = 30 * time.Minute
+// updateLockTTL is how long an update may take until another box may begin with one.
+const updateLockTTL = 30 * time.Minute
 
-// turn takes the circle's one turn to update a box, or gives it back. Where the circle
+// setUpdateLock takes the circle's one turn to update a box, or gives it back. Where the circle
 // cannot be asked, nobody else gets a turn either, and this box goes ahead unless it knows
 // of one that has the turn: whoever is left alone can still be updated.
-func (a *Appliance) turn(ctx context.Context, take bool) error {
-	if !a.circle.Claimed() || a.leftBehind() {
+func (a *Appliance) setUpdateLock(ctx context.Context, acquire bool) error {
+	if !a.circle.IsClaimed() || a.needsUpdateToParticipate() {
 		return nil
 	}
 	var until time.Time
-	if take {
-		until = time.Now().Add(turnFor)
+	if acquire {
+		until = time.Now().Add(updateLockTTL)
 	}
-	ctx, end := context.WithTimeout(ctx, 10*time.Second)
-	defer end()
-	err := a.circle.BeginUpdate(ctx, until)
-	if errors.Is(err, circle.ErrAnotherUpdates) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	err := a.circle.SetUpdateLock(ctx, until)
+	if errors.Is(err, circle.ErrOtherBoxUpdating) {
 		return err
 	}
 	if err != nil {
-		a.log.Warn("turn to update", "take", take, "err", err)
+		a.log.Warn("turn to update", "take", acquire, "err", err)
 	}
 	return nil
 }
 
-// takeFromFriends takes releases that did well at other boxes, until ctx ends.
-func (a *Appliance) takeFromFriends(ctx context.Context) error {
+// fetchUpdatesFromPeers takes releases that did well at other boxes, until ctx ends.
+func (a *Appliance) fetchUpdatesFromPeers(ctx context.Context) error {
 	if a.updater == nil {
 		return nil
 	}
-	return a.updater.Follow(ctx, update.Friends{
-		InReach: a.inReach, Canary: a.cfg.Canary, Every: a.cfg.LookForUpdates, Needed: a.leftBehind,
-		Open: func(ctx context.Context, box ident.BoxID) (p2p.Stream, error) {
+	return a.updater.RunAutoUpdate(ctx, update.PeerConfig{
+		OnlinePeers: a.reachablePeers, CanaryPeriod: a.cfg.CanaryPeriod, PollInterval: a.cfg.UpdatePollInterval, IsUpdateRequired: a.needsUpdateToParticipate,
+		OpenStream: func(ctx context.Context, box ident.BoxID) (p2p.Stream, error) {
 			return a.host.Open(ctx, box, update.Protocol)
 		},
-		Pinned: func() bool {
-			wishes, err := a.circle.BoxWishes()
-			return err != nil && !a.tooOld || wishes.Pinned
+		IsPinned: func() bool {
+			settings, err := a.circle.BoxSettings()
+			return err != nil && !a.releaseTooOld || settings.NoAutoUpdate
 		},
 	})
 }
 
-// bakery writes cards for others from the slot that runs, nil where there is none.
-func (a *Appliance) bakery() api.Bakery {
-	card, ok := a.cfg.Update.Card()
+// cardWriter writes cards for others from the slot that runs, nil where there is none.
+func (a *Appliance) cardWriter() api.SDCardWriter {
+	card, ok := a.cfg.Update.CardSystem()
 	if !ok {
 		return nil
 	}
-	running := card.Running()
-	return flash.Bakery{Disks: a.cfg.Machine, Own: flash.OwnOf(a.cfg.Update.Running, running, card.Boot, card.Root(running), a.cfg.Dir)}
+	running := card.RunningSlot()
+	return flash.CardWriter{RootFS: a.cfg.MachineFS, System: flash.NewRunningSystem(a.cfg.Update.Running, running, card.BootDir, card.RootDevice(running), a.cfg.Dir)}
 }
 
-// dataDisks has the box keep its data on a disk. It moves there at the next start, when
+// dataDiskManager has the box keep its data on a disk. It moves there at the next start, when
 // redhen does not run.
-type dataDisks struct {
-	*datadisk.Box
+type dataDiskManager struct {
+	*datadisk.Manager
 	updater *update.Updater
 }
 
-var _ api.DataDisks = (*dataDisks)(nil)
+var _ api.DataDiskManager = (*dataDiskManager)(nil)
 
-// Choose implements api.DataDisks. A release on trial that restarts might be given up for that.
-func (d *dataDisks) Choose(ctx context.Context, device, typed string) (datadisk.Target, error) {
-	return d.thenRestart(func() (datadisk.Target, error) { return d.Box.Choose(ctx, device, typed) })
+// FormatAndAssign implements api.DataDiskManager. A release on trial that restarts might be given up for that.
+func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.Candidate, error) {
+	return d.applyAndRestart(func() (datadisk.Candidate, error) { return d.Manager.FormatAndAssign(ctx, device, confirmation) })
 }
 
-// GoOn implements web.FoundDisks.
-func (d *dataDisks) GoOn(device string) (datadisk.Target, error) {
-	return d.thenRestart(func() (datadisk.Target, error) { return d.Box.GoOn(device) })
+// AdoptDisk implements web.DiskAdopter.
+func (d *dataDiskManager) AdoptDisk(device string) (datadisk.Candidate, error) {
+	return d.applyAndRestart(func() (datadisk.Candidate, error) { return d.Manager.AdoptDisk(device) })
 }
 
-func (d *dataDisks) thenRestart(order func() (datadisk.Target, error)) (datadisk.Target, error) {
+func (d *dataDiskManager) applyAndRestart(apply func() (datadisk.Candidate, error)) (datadisk.Candidate, error) {
 	trial, err := d.updater.OnTrial()
 	if err != nil {
-		return datadisk.Target{}, err
+		return datadisk.Candidate{}, err
 	}
 	if trial {
-		return datadisk.Target{}, &flash.Refusal{Code: string(datadisk.OnTrial), Sentence: "The release that this box runs has yet to prove itself. Nothing was changed. Try it again in some minutes."}
+		return datadisk.Candidate{}, &flash.RefusedError{Code: string(datadisk.CodeReleaseOnTrial), Message: "The release that this box runs has yet to prove itself. Nothing was changed. Try it again in some minutes."}
 	}
-	t, err := order()
+	t, err := apply()
 	if err == nil {
-		d.updater.AskRestart()
+		d.updater.RequestRestart()
 	}
 	return t, err
 }
 
-// followUpdates confirms the release that runs, tells the diary what became of an update,
-// and returns update.ErrRestart when one was installed.
-func (a *Appliance) followUpdates(ctx context.Context) error {
+// runUpdater confirms the release that runs, tells the diary what became of an update,
+// and returns update.ErrRestartRequired when one was installed.
+func (a *Appliance) runUpdater(ctx context.Context) error {
 	if a.updater == nil {
 		return nil
 	}
-	telling, end := context.WithCancel(ctx)
-	told := make(chan struct{})
+	reportCtx, cancel := context.WithCancel(ctx)
+	reportDone := make(chan struct{})
 	go func() { // ends with telling
-		defer close(told)
-		a.tellUpdate(telling)
+		defer close(reportDone)
+		a.reportUpdateOutcome(reportCtx)
 	}()
-	defer func() { end(); <-told }()
+	defer func() { cancel(); <-reportDone }()
 	return a.updater.Run(ctx)
 }
 
-// rememberUpdate notes what is about to be tried.
-func (a *Appliance) rememberUpdate(release string, number uint64) error {
-	t := tried{Release: release, Number: number, At: time.Now(), Links: a.inReach()}
+// saveUpdateAttempt notes what is about to be tried.
+func (a *Appliance) saveUpdateAttempt(release string, number uint64) error {
+	t := updateAttempt{Release: release, Number: number, At: time.Now(), ReachablePeers: a.reachablePeers()}
 	b, err := json.Marshal(t)
 	if err != nil {
 		return fmt.Errorf("remember update: %w", err)
 	}
-	return atomicfile.Keep(filepath.Join(a.cfg.Dir, statedir.Installed), b)
+	return atomicfile.WriteWithBackup(filepath.Join(a.cfg.Dir, statedir.InstalledUpdateFile), b)
 }
 
-// inReach are the boxes in reach.
-func (a *Appliance) inReach() (boxes []ident.BoxID) {
+// reachablePeers are the boxes in reach.
+func (a *Appliance) reachablePeers() (boxes []ident.BoxID) {
 	for _, l := range a.host.Links() {
-		if l.State != p2p.None {
+		if l.State != p2p.LinkDown {
 			boxes = append(boxes, l.Box)
 		}
 	}
 	return boxes
 }
 
-// lastTried returns what was tried last, false when the diary knows already.
-func (a *Appliance) lastTried() (t tried, ok bool) {
-	b, err := atomicfile.Kept(filepath.Join(a.cfg.Dir, statedir.Installed), 64<<10)
+// loadUpdateAttempt returns what was tried last, false when the diary knows already.
+func (a *Appliance) loadUpdateAttempt() (t updateAttempt, ok bool) {
+	b, err := atomicfile.ReadWithBackup(filepath.Join(a.cfg.Dir, statedir.InstalledUpdateFile), 64<<10)
 	if err == nil {
 		err = json.Unmarshal(b, &t)
 	}
@@ -197,106 +197,106 @@ func (a *Appliance) lastTried() (t tried, ok bool) {
 	return t, err == nil
 }
 
-// sayEvery is the pause between two tries to write into the diary.
-const sayEvery = 10 * time.Second
+// eventLogRetryDelay is the pause between two tries to write into the diary.
+const eventLogRetryDelay = 10 * time.Second
 
-// tellUpdate writes into the diary what became of the last update: it waits until the
+// reportUpdateOutcome writes into the diary what became of the last update: it waits until the
 // circle's records can be written.
-func (a *Appliance) tellUpdate(ctx context.Context) {
-	t, ok := a.lastTried()
+func (a *Appliance) reportUpdateOutcome(ctx context.Context) {
+	t, ok := a.loadUpdateAttempt()
 	if !ok {
 		return
 	}
 	for {
-		if a.sayUpdate(ctx, t) {
-			atomicfile.Drop(filepath.Join(a.cfg.Dir, statedir.Installed)) // what stays is said again, which changes nothing
+		if a.tryReportUpdateOutcome(ctx, t) {
+			atomicfile.RemoveWithBackup(filepath.Join(a.cfg.Dir, statedir.InstalledUpdateFile)) // what stays is said again, which changes nothing
 			return
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(sayEvery):
+		case <-time.After(eventLogRetryDelay):
 		}
 	}
 }
 
-func (a *Appliance) sayUpdate(ctx context.Context, t tried) bool {
+func (a *Appliance) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) bool {
 	trial, err := a.updater.OnTrial()
-	about := a.About()
-	if err != nil || trial || !about.Claimed {
-		return err == nil && !trial && about.Stuck.IsZero() // a fresh box has no diary
+	info := a.BoxInfo()
+	if err != nil || trial || !info.Claimed {
+		return err == nil && !trial && info.DegradedReason.IsZero() // a fresh box has no diary
 	}
-	wishes, err := a.circle.BoxWishes()
-	row := a.whatBecame(t, about, err == nil && wishes.Pinned) // first: nothing is taken again meanwhile
-	if err == nil && wishes.Updating != 0 && a.circle.BeginUpdate(ctx, time.Time{}) != nil {
+	settings, err := a.circle.BoxSettings()
+	event := a.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // first: nothing is taken again meanwhile
+	if err == nil && settings.UpdatingUntil != 0 && a.circle.SetUpdateLock(ctx, time.Time{}) != nil {
 		return false
 	}
-	return a.watch.Say(ctx, row) == nil
+	return a.statusMonitor.LogEvent(ctx, event) == nil
 }
 
-// whatBecame is the diary's row of an update. A release that did not do well is tried
+// updateOutcomeEvent is the diary's row of an update. A release that did not do well is tried
 // again after a pause, unless the box is pinned to the one that runs.
-func (a *Appliance) whatBecame(t tried, about api.Box, pinned bool) circlestate.Entry {
-	key := fmt.Sprintf("%s %d", about.ID, t.Number)
+func (a *Appliance) updateOutcomeEvent(t updateAttempt, info api.BoxInfo, pinned bool) circlestate.Event {
+	key := fmt.Sprintf("%s %d", info.ID, t.Number)
 	if a.updater.Running().Number == t.Number {
-		return status.Updated(key, about.Name, about.House, t.Release)
+		return status.UpdateEvent(key, info.Name, info.House, t.Release)
 	}
-	pause, err := a.updater.NoteFailed(t.Number, t.At)
+	retryDelay, err := a.updater.RecordFailure(t.Number, t.At)
 	if err != nil {
 		a.log.Warn("release that did not do well", "err", err)
 	}
 	if pinned {
-		pause = 0
+		retryDelay = 0
 	}
-	return status.WentBack(fmt.Sprintf("%s %d", key, t.At.UnixMilli()), about.Name, about.House, t.Release, pause)
+	return status.UpdateRollbackEvent(fmt.Sprintf("%s %d", key, t.At.UnixMilli()), info.Name, info.House, t.Release, retryDelay)
 }
 
 // The reasons for which a box is not healthy yet.
 var (
-	errNotServing = errors.New("the pages do not answer")
-	errLate       = errors.New("this box has not caught up")
-	errAlone      = errors.New("no friend is in reach who was before the update")
+	errNotServing       = errors.New("the pages do not answer")
+	errNotCaughtUp      = errors.New("this box has not caught up")
+	errPeersUnreachable = errors.New("no friend is in reach who was before the update")
 )
 
-// healthy says why the box, after an update, is not yet as well as before: it serves,
+// checkHealth says why the box, after an update, is not yet as well as before: it serves,
 // has caught up with what is in reach, and reaches friends again if it did before. One
 // is enough: another may have been switched off meanwhile.
-func (a *Appliance) healthy(ctx context.Context) error {
-	if a.tooOld {
-		return ErrTooOld
+func (a *Appliance) checkHealth(ctx context.Context) error {
+	if a.releaseTooOld {
+		return ErrReleaseTooOld
 	}
-	if why := a.Stuck(); !why.IsZero() {
+	if why := a.DegradedReason(); !why.IsZero() {
 		return fmt.Errorf("the box is stuck: %s", why.Code)
 	}
-	ctx, end := context.WithTimeout(ctx, 10*time.Second)
-	defer end()
-	if err := a.serves(ctx); err != nil {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	if err := a.probeWebServer(ctx); err != nil {
 		return err
 	}
-	if !a.circle.Claimed() {
+	if !a.circle.IsClaimed() {
 		return nil
 	}
-	if t, ok := a.lastTried(); ok && len(t.Links) > 0 {
-		up := a.inReach()
-		if !slices.ContainsFunc(t.Links, func(b ident.BoxID) bool { return slices.Contains(up, b) }) {
-			return errAlone
+	if t, ok := a.loadUpdateAttempt(); ok && len(t.ReachablePeers) > 0 {
+		up := a.reachablePeers()
+		if !slices.ContainsFunc(t.ReachablePeers, func(b ident.BoxID) bool { return slices.Contains(up, b) }) {
+			return errPeersUnreachable
 		}
 	}
-	r, err := a.watch.Report(ctx)
+	r, err := a.statusMonitor.Report(ctx)
 	if err != nil {
 		return err
 	}
 	for _, s := range r.Spaces {
-		if slices.ContainsFunc(s.Late, func(l status.Late) bool { return l.Box == r.Box && l.Behind > 0 }) {
-			return errLate
+		if slices.ContainsFunc(s.Lagging, func(l status.LaggingReplica) bool { return l.Box == r.Box && l.EntriesBehind > 0 }) {
+			return errNotCaughtUp
 		}
 	}
 	return nil
 }
 
-// serves asks the box's own pages, by their address: not every Linux knows the name localhost.
-func (a *Appliance) serves(ctx context.Context) error {
-	if a.http == nil {
+// probeWebServer asks the box's own pages, by their address: not every Linux knows the name localhost.
+func (a *Appliance) probeWebServer(ctx context.Context) error {
+	if a.httpListener == nil {
 		return nil
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+a.Addr()+"/healthz", nil)

@@ -21,66 +21,66 @@ import (
 
 // The circle.
 
-// Found begins a circle of this one box with the founding command, whose ID, By
+// Bootstrap begins a circle of this one box with the founding command, whose ID, By
 // and Time are set here. It fails when the box is in a circle already.
-func (n *Node) Found(ctx context.Context, found circlestate.Found) error {
-	first := confstate.Only(recovery.Founder, n.cfg.Box, 0)
-	if err := n.lifecycle.begin(ctx, ident.CircleShard, recovery.Founder, &first); err != nil && !n.isFounding() {
+func (n *Node) Bootstrap(ctx context.Context, found circlestate.CreateCircle) error {
+	first := confstate.SingleVoter(recovery.FirstReplicaID, n.cfg.Box, 0)
+	if err := n.lifecycle.createAndWait(ctx, ident.CircleShard, recovery.FirstReplicaID, &first); err != nil && !n.isBootstrapIncomplete() {
 		return err
 	}
-	out, err := n.settler.Command(ctx, circlestate.Command{Found: &found})
+	out, err := n.proposer.ProposeCommand(ctx, circlestate.Command{CreateCircle: &found})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("found circle: %s", out.Code)
 	}
 	return err
 }
 
-// isFounding reports whether the founder's replica runs here and has no circle yet: whoever began it went away.
-func (n *Node) isFounding() (is bool) {
+// isBootstrapIncomplete reports whether the founder's replica runs here and has no circle yet: whoever began it went away.
+func (n *Node) isBootstrapIncomplete() (incomplete bool) {
 	rep := n.replicas.get(ident.CircleShard)
-	if n.cfg.Remains == recovery.OfCircle || rep == nil || rep.ID != recovery.Founder || !rep.VotesAlone() {
+	if n.cfg.CircleRemains == recovery.DiskHasCircle || rep == nil || rep.ID != recovery.FirstReplicaID || !rep.IsSoleVoter() {
 		return false
 	}
-	err := n.circle.Directory(func(v circlestate.View) error {
-		is = v.Roster() == nil
+	err := n.circle.ViewCircleState(func(v circlestate.View) error {
+		incomplete = v.Roster() == nil
 		return nil
 	})
-	return is && err == nil
+	return incomplete && err == nil
 }
 
 // Join makes this box a replica of the circle shard under the ID that its
 // admission gave it. The state comes from the others.
 func (n *Node) Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	n.peers.Add(boxes)
-	n.mail.put(func() { n.lifecycle.dropUnborn(ident.CircleShard, id) })
-	return n.lifecycle.begin(ctx, ident.CircleShard, id, nil)
+	n.peers.AddMembers(boxes)
+	n.loopQueue.put(func() { n.lifecycle.removeIfNeverInitialized(ident.CircleShard, id) })
+	return n.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
 }
 
-// Directory calls fn with what this box knows of the circle. It returns
+// ViewCircleState calls fn with what this box knows of the circle. It returns
 // ErrNoCircle on a box that has not joined.
-func (n *Node) Directory(fn func(circlestate.View) error) error {
-	return n.circle.Directory(fn)
+func (n *Node) ViewCircleState(fn func(circlestate.View) error) error {
+	return n.circle.ViewCircleState(fn)
 }
 
-// Recall waits until this box knows again of the circle all that its log has when it is
+// WaitApplied waits until this box knows again of the circle all that its log has when it is
 // called. After a power cut the state is seconds behind the log, and comes back once the
 // log is known to be committed; until then an account may be unknown that was made before.
 // It returns ctx's error, as for a box whose friends alone know what is committed; a box in
 // no circle recalls nothing.
-func (n *Node) Recall(ctx context.Context) error {
-	return n.circle.Recall(ctx)
+func (n *Node) WaitApplied(ctx context.Context) error {
+	return n.circle.WaitApplied(ctx)
 }
 
 // Barrier returns when Directory shows all that the circle had decided when it was called. It needs a majority of the
 // houses, and tries until ctx ends.
 func (n *Node) Barrier(ctx context.Context) error { return n.loop.barrier(ctx, ident.CircleShard) }
 
-// Stirred returns a channel that is closed when anything happens next in a shard here, or to the chunks.
-func (n *Node) Stirred() <-chan struct{} { return n.stir.next() }
+// Activity returns a channel that is closed when anything happens next in a shard here, or to the chunks.
+func (n *Node) Activity() <-chan struct{} { return n.activity.next() }
 
-// News returns a channel that is closed when the circle shard changes next.
-func (n *Node) News() <-chan struct{} {
-	return n.circle.News()
+// CircleChanged returns a channel that is closed when the circle shard changes next.
+func (n *Node) CircleChanged() <-chan struct{} {
+	return n.circle.CircleChanged()
 }
 
 // Level returns the level of formats that the circle has agreed to, as far as this box knows.
@@ -88,25 +88,27 @@ func (n *Node) Level() uint64 {
 	return n.circle.Level()
 }
 
-// Command has the circle decide something. Its ID, By and Time are set here when
-// they are zero. The outcome is in this box's own state when it returns. ErrOldBox:
+// ProposeCommand has the circle decide something. Its ID, By and Time are set here when
+// they are zero. The outcome is in this box's own state when it returns. ErrOutdatedBox:
 // the command needs a higher level than the circle has, and was not proposed.
-// Where ctx has no deadline, ErrApart or ErrLate comes after half a minute.
-func (n *Node) Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
-	return n.settler.Command(ctx, c)
+// Where ctx has no deadline, ErrPartitioned or ErrCommitTimeout comes after half a minute.
+func (n *Node) ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	return n.proposer.ProposeCommand(ctx, c)
 }
 
-// First returns the replicas that a new space should begin with, or ErrNobodyWilling.
-func (n *Node) First(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
-	return n.planner.First(space, owner, copies)
+// InitialReplicas returns the replicas that a new space should begin with, or ErrNoEligibleBox.
+func (n *Node) InitialReplicas(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
+	return n.planner.InitialReplicas(space, owner, copies)
 }
 
-// Date returns the time for what one box dates and another judges, such as a session: that of
-// this box, unless its friends know better (see clock.Agreed). It jumps, and measures nothing.
-func (n *Node) Date() time.Time { return clock.Agreed(n.now().Round(0), n.peers.Clocks()) }
+// AgreedTime returns the time for what one box dates and another judges, such as a session: that of
+// this box, unless its friends know better (see clock.MajorityTime). It jumps, and measures nothing.
+func (n *Node) AgreedTime() time.Time {
+	return clock.MajorityTime(n.now().Round(0), n.peers.PeerClocks())
+}
 
-// Clocks returns what the clocks of the other boxes in reach show now, by their beats.
-func (n *Node) Clocks() []time.Time { return n.peers.ClocksThere() }
+// PeerClocks returns what the clocks of the other boxes in reach show now, by their beats.
+func (n *Node) PeerClocks() []time.Time { return n.peers.OnlinePeerClocks() }
 
 // Files.
 
@@ -115,16 +117,18 @@ func (n *Node) Space(id ident.ShardID) *Space {
 	return n.spaces.Space(id)
 }
 
-// Allowances returns the room of each person; of nobody below level 2.
-func (n *Node) Allowances() map[ident.AccountID]Allowance { return n.rations.Allowances() }
+// UserQuotas returns the room of each person; of nobody below level 2.
+func (n *Node) UserQuotas() map[ident.AccountID]UserQuota { return n.quotas.UserQuotas() }
 
-// Lacks returns the boxes that would get a copy of a space if they had room; none below level 2.
-func (n *Node) Lacks() []placement.Lack { return n.planner.Lacks() }
+// CapacityShortfalls returns the boxes that would get a copy of a space if they had room; none below level 2.
+func (n *Node) CapacityShortfalls() []placement.CapacityShortage {
+	return n.planner.CapacityShortfalls()
+}
 
-// Free returns for how many more bytes the disk of this box has room, and that of each other one that says so in time.
-func (n *Node) Free(ctx context.Context) map[ident.BoxID]int64 {
-	free := n.room.askFree(ctx, n.peers.Others(), freeCall{})
-	free[n.cfg.Box] = n.cfg.Chunks.Free()
+// FreeBytesByBox returns for how many more bytes the disk of this box has room, and that of each other one that says so in time.
+func (n *Node) FreeBytesByBox(ctx context.Context) map[ident.BoxID]int64 {
+	free := n.reclaimer.queryFreeSpace(ctx, n.peers.OtherMembers(), freeSpaceRequest{})
+	free[n.cfg.Box] = n.cfg.Chunks.AvailableBytes()
 	return free
 }
 
@@ -141,38 +145,38 @@ func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
 	return n.reporter.CircleStatus(ctx)
 }
 
-// Apart reports whether no majority of the circle's houses has been in reach for
-// apartAfter, as far as this box can know, or the circle counts its replica no more: whoever was
+// Partitioned reports whether no majority of the circle's houses has been in reach for
+// partitionTimeout, as far as this box can know, or the circle counts its replica no more: whoever was
 // let in again hears the others, but not of its new place. So is one whose log is lost.
-func (n *Node) Apart() bool {
-	return n.circle.Apart()
+func (n *Node) Partitioned() bool {
+	return n.circle.Partitioned()
 }
 
-// TogetherWithout reports whether a majority of the circle's houses has been heard by
+// HasQuorumWithout reports whether a majority of the circle's houses has been heard by
 // this box lately, itself among them, one box left out: that one asks, and may have
 // gone on by itself. Unlike Apart it counts nobody who may yet be heard.
-func (n *Node) TogetherWithout(box ident.BoxID) bool {
+func (n *Node) HasQuorumWithout(box ident.BoxID) bool {
 	rep := n.replicas.get(ident.CircleShard)
-	return rep != nil && rep.failure() == nil && rep.Members().Majority(rep.heardWithout(box))
+	return rep != nil && rep.failure() == nil && rep.Members().IsMajority(rep.onlineMembersExcept(box))
 }
 
-// Forgot returns what the disk of this box has forgotten, by shard, as far as the other boxes
+// DiskRollbacks returns what the disk of this box has forgotten, by shard, as far as the other boxes
 // have told since the start. A replica stays in the list when it has caught up, and leaves it
 // when it gets another number, to which nothing was promised.
-func (n *Node) Forgot() (list []watermark.Forgotten) {
+func (n *Node) DiskRollbacks() (list []watermark.Rollback) {
 	for shard, rep := range n.replicas.all() {
-		if f, ok := n.tallies.Forgotten(shard, rep.ID); ok {
+		if f, ok := n.watermarks.RollbackOf(shard, rep.ID); ok {
 			list = append(list, f)
 		}
 	}
-	slices.SortFunc(list, func(a, b watermark.Forgotten) int { return cmp.Compare(a.Shard, b.Shard) })
+	slices.SortFunc(list, func(a, b watermark.Rollback) int { return cmp.Compare(a.Shard, b.Shard) })
 	return list
 }
 
-// Broken returns the paths of the files whose newest version is known to lack bytes, by space. Where the
+// BrokenFiles returns the paths of the files whose newest version is known to lack bytes, by space. Where the
 // circle has another box, those stay that it told of before that one came. The caller must not change them.
-func (n *Node) Broken() map[ident.ShardID][]string {
-	alone, all := n.peers.None(), map[ident.ShardID][]string{}
+func (n *Node) BrokenFiles() map[ident.ShardID][]string {
+	alone, all := n.peers.HasNoPeers(), map[ident.ShardID][]string{}
 	for shard, rep := range n.replicas.all() {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
@@ -184,9 +188,9 @@ func (n *Node) Broken() map[ident.ShardID][]string {
 	return all
 }
 
-// Damaged returns the damaged journals that are kept aside here. While there is one, no garbage is removed.
-func (n *Node) Damaged() []DamagedJournal {
-	return n.health.Damaged()
+// QuarantinedJournals returns the damaged journals that are kept aside here. While there is one, no garbage is removed.
+func (n *Node) QuarantinedJournals() []QuarantinedJournal {
+	return n.health.QuarantinedJournals()
 }
 
 // StateHash returns the hash of a shard's state here, and the index of the last
@@ -194,10 +198,10 @@ func (n *Node) Damaged() []DamagedJournal {
 func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err error) {
 	rep := n.replicas.get(shard)
 	if rep == nil {
-		return 0, hash, ErrNoSpace
+		return 0, hash, ErrSpaceNotFound
 	}
-	err = rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
-		index, hash = applied, kv.Hash(r)
+	err = rep.State.ViewWithIndex(func(r kv.Reader, applied uint64) error {
+		index, hash = applied, kv.HashState(r)
 		return nil
 	})
 	return index, hash, err
@@ -216,52 +220,52 @@ func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circl
 // Rejoin has this box take part in the circle's shard under a number that those gave
 // it who went on without it, with their records. Its own may have what nobody else heard of: they become a
 // branch (branches.go), and stay until all of that is home. Its spaces follow by themselves: what only this box has of
-// them goes into the journals, and from there to the others. ErrDecides: nothing was changed, nor by any other error.
+// them goes into the journals, and from there to the others. ErrSoleVoter: nothing was changed, nor by any other error.
 func (n *Node) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	return n.eras.Rejoin(ctx, id, boxes)
 }
 
 // MergeInto has this box leave its branch of the circle for the one of others, who have
 // admitted it under a number in the circle's shard. When it returns, Run ends with
-// ErrAnew, and the next start goes on from there. Before that, nothing is changed.
+// ErrRestartRequired, and the next start goes on from there. Before that, nothing is changed.
 func (n *Node) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	return n.eras.MergeInto(ctx, id, boxes)
 }
 
 // Refound has a box that is out of its circle go on as one of its own, with all that is here. sign is given the
 // directory as it will be just before, and returns the roster's refounding. When it returns, this box decides
-// alone, until those that go along have come (MoveTo); the spaces go on by themselves.
+// alone, until those that go along have come (MoveToCircle); the spaces go on by themselves.
 func (n *Node) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
 	return n.eras.Refound(ctx, sign)
 }
 
-// MoveTo has this box leave its circle for another one, whose boxes count it under a number in the circle's shard. It keeps
+// MoveToCircle has this box leave its circle for another one, whose boxes count it under a number in the circle's shard. It keeps
 // its spaces, which follow the placements there; its own records of the circle become a branch. When it returns, Run ends with
-// ErrAnew, and the next start goes on from there. Before that, nothing is changed.
-func (n *Node) MoveTo(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	return n.eras.MoveTo(ctx, id, boxes)
+// ErrRestartRequired, and the next start goes on from there. Before that, nothing is changed.
+func (n *Node) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	return n.eras.MoveToCircle(ctx, id, boxes)
 }
 
-// BeginAnew has a lost space go on empty. What a box brings of it later comes home. ErrNotLostSpace, ErrNobodyWilling
-// and ErrOldBox say that nothing was changed.
-func (n *Node) BeginAnew(ctx context.Context, space ident.ShardID) error {
-	return n.planner.BeginAnew(ctx, space)
+// ResetLostSpace has a lost space go on empty. What a box brings of it later comes home. ErrSpaceNotLost, ErrNoEligibleBox
+// and ErrOutdatedBox say that nothing was changed.
+func (n *Node) ResetLostSpace(ctx context.Context, space ident.ShardID) error {
+	return n.planner.ResetLostSpace(ctx, space)
 }
 
-// Meet has this box talk with the members of a roster that goes on from its own, until its own has heard of them; nil ends that.
-func (n *Node) Meet(ahead *roster.State) {
-	n.peers.Meet(ahead)
-	n.on.circleNews()
+// AllowPeersFrom has this box talk with the members of a roster that goes on from its own, until its own has heard of them; nil ends that.
+func (n *Node) AllowPeersFrom(ahead *roster.State) {
+	n.peers.SetNewerRoster(ahead)
+	n.hooks.onCircleChanged()
 }
 
-// GiveUpDamaged removes the damaged journals that are kept aside. What could be read of them is in whole
+// DiscardQuarantinedJournals removes the damaged journals that are kept aside. What could be read of them is in whole
 // journals before, or settled; the rest is lost with them.
-func (n *Node) GiveUpDamaged() error {
-	for _, d := range n.health.Damaged() {
-		if err := n.recovery.KeepOwn(d.Space); err != nil {
+func (n *Node) DiscardQuarantinedJournals() error {
+	for _, d := range n.health.QuarantinedJournals() {
+		if err := n.recovery.JournalOwnWrites(d.Space); err != nil {
 			return fmt.Errorf("give up damaged journal: %w", err)
 		}
-		if err := n.spaces.removeDamaged(d); err != nil {
+		if err := n.spaces.deleteQuarantined(d); err != nil {
 			return fmt.Errorf("give up damaged journal: %w", err)
 		}
 	}
@@ -273,10 +277,10 @@ func (n *Node) GiveUpDamaged() error {
 // Scrub reads everything again at once, from the beginning, and returns what came
 // of it; tell, unless nil, hears every second where it is. When ctx ends, it goes on slowly.
 // States that rest are written meanwhile.
-func (n *Node) Scrub(ctx context.Context, tell func(scrub.Status)) (scrub.Round, error) {
-	n.loop.mail.put(n.loop.flushAllNow)
-	return n.upkeep.scrub.AtOnce(ctx, tell)
+func (n *Node) Scrub(ctx context.Context, onProgress func(scrub.Status)) (scrub.PassStats, error) {
+	n.loop.loopQueue.put(n.loop.flushAllNow)
+	return n.maintenance.scrubber.ScrubNow(ctx, onProgress)
 }
 
-// Sweep looks for garbage at once, and returns why it could not.
-func (n *Node) Sweep(ctx context.Context) error { return n.upkeep.garbage.Sweep(ctx) }
+// CollectGarbage looks for garbage at once, and returns why it could not.
+func (n *Node) CollectGarbage(ctx context.Context) error { return n.maintenance.collector.Sweep(ctx) }

@@ -17,21 +17,21 @@ func BenchmarkCircle(b *testing.B) {
 		}
 	}
 	for _, name := range []string{"a", "b", "c"} {
-		box, err := c.Add(ctx, name, name+" house")
+		box, err := c.AddBox(ctx, name, name+" house")
 		check(b, err)
 		defer box.Stop()
 	}
-	check(b, c.Rise(ctx, 2))
+	check(b, c.RaiseLevel(ctx, 2))
 	a := c.Box("a")
-	space, err := a.NewSpace(ctx, "files")
+	space, err := a.CreateSpace(ctx, "files")
 	check(b, err)
 	for all := false; !all; time.Sleep(50 * time.Millisecond) {
-		all, _ = c.Voters(ctx, space, "a", "b", "c") // none leads at first
+		all, _ = c.HasVoters(ctx, space, "a", "b", "c") // none leads at first
 	}
 	files := 0
 	put := func(large bool) error {
 		files++
-		_, _, err := a.Put(ctx, space, fmt.Sprint(files), []byte(textOf(files, large)))
+		_, _, err := a.Put(ctx, space, fmt.Sprint(files), []byte(contentForOp(files, large)))
 		return err
 	}
 	check(b, put(false))

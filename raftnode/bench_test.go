@@ -20,9 +20,9 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// waitingSpace is a space here with n writes that wait for other houses, each kept
+// newSpaceWithPendingWrites is a space here with n writes that wait for other houses, each kept
 // in the journal.
-func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
+func newSpaceWithPendingWrites(tb testing.TB, n int) (*Space, *replica) {
 	tb.Helper()
 	key, err := ident.NewKey(nil)
 	if err != nil {
@@ -36,17 +36,17 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 	}
 	chunks, err := chunk.Open(chunk.Config{Dir: dir + "/chunks"})
 	log, err2 := raftlog.Open(raftlog.Config{Dir: dir + "/raftlog", SegmentBytes: 64 << 10})
-	mesh := transport.NewMesh(1)
-	node, err3 := newNode(Config{Box: key.BoxID(), Dir: dir, Log: log, Chunks: chunks, Net: mesh.Join(key.BoxID()), Logger: slog.New(slog.DiscardHandler)})
+	mesh := transport.NewMemNetwork(1)
+	node, err3 := newNode(Config{Box: key.BoxID(), Dir: dir, RaftLog: log, Chunks: chunks, Net: mesh.Join(key.BoxID()), Logger: slog.New(slog.DiscardHandler)})
 	if err := errors.Join(err, err2, err3); err != nil {
 		tb.Fatal(err)
 	}
 	var running sync.WaitGroup
 	running.Go(func() { log.Run(node.lifetime) })
-	tb.Cleanup(func() { node.stop(); running.Wait() })
+	tb.Cleanup(func() { node.cancelLifetime(); running.Wait() })
 	rep, err := node.lifecycle.open(5, 1)
 	if err == nil {
-		err = rep.Begin(confstate.Only(1, key.BoxID(), 0))
+		err = rep.Bootstrap(confstate.SingleVoter(1, key.BoxID(), 0))
 	}
 	if err != nil {
 		tb.Fatal(err)
@@ -55,17 +55,17 @@ func waitingSpace(tb testing.TB, n int) (*Space, *replica) {
 	s := node.spaces.Space(5)
 	tb.Cleanup(s.close)
 	for i := range n {
-		addWaiting(tb, s, i)
+		addPendingWrite(tb, s, i)
 	}
 	return s, rep
 }
 
-// addWaiting accepts and keeps one write.
-func addWaiting(tb testing.TB, s *Space, i int) *outbox.Write {
+// addPendingWrite accepts and keeps one write.
+func addPendingWrite(tb testing.TB, s *Space, i int) *outbox.PendingWrite {
 	tb.Helper()
-	p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("folder %06d", i), ModTime: 1}, false)
+	p, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("folder %06d", i), ModTime: 1}, false)
 	if err == nil {
-		err = p.Keep()
+		err = p.Persist()
 	}
 	if err != nil {
 		tb.Fatal(err)
@@ -77,9 +77,9 @@ func addWaiting(tb testing.TB, s *Space, i int) *outbox.Write {
 func BenchmarkReadWhileWritesWait(b *testing.B) {
 	for _, n := range []int{10, 1000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			s, rep := waitingSpace(b, n)
+			s, rep := newSpaceWithPendingWrites(b, n)
 			for b.Loop() {
-				r, err := s.answerHere(rep, readCall{Kind: readStat, Path: "folder 000003"})
+				r, err := s.readLocal(rep, readRequest{Kind: readStat, Path: "folder 000003"})
 				if err != nil || len(r.Entries) != 1 {
 					b.Fatal(err)
 				}
@@ -91,11 +91,11 @@ func BenchmarkReadWhileWritesWait(b *testing.B) {
 // BenchmarkWriteAndReadWhileWritesWait adds one more write before each read, as a
 // program that copies a folder does while the other houses are away.
 func BenchmarkWriteAndReadWhileWritesWait(b *testing.B) {
-	s, rep := waitingSpace(b, 1000)
+	s, rep := newSpaceWithPendingWrites(b, 1000)
 	i := 1000
 	for b.Loop() {
-		addWaiting(b, s, i)
-		if _, err := s.answerHere(rep, readCall{Kind: readStat, Path: fmt.Sprintf("folder %06d", i)}); err != nil {
+		addPendingWrite(b, s, i)
+		if _, err := s.readLocal(rep, readRequest{Kind: readStat, Path: fmt.Sprintf("folder %06d", i)}); err != nil {
 			b.Fatal(err)
 		}
 		i++
@@ -104,7 +104,7 @@ func BenchmarkWriteAndReadWhileWritesWait(b *testing.B) {
 
 // BenchmarkReadWhileKeeping reads while another program's writes are synced to the journal.
 func BenchmarkReadWhileKeeping(b *testing.B) {
-	s, rep := waitingSpace(b, 1)
+	s, rep := newSpaceWithPendingWrites(b, 1)
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() { // ends with stop
 		defer close(stopped)
@@ -114,15 +114,15 @@ func BenchmarkReadWhileKeeping(b *testing.B) {
 				return
 			default:
 			}
-			p := addWaiting(b, s, i)
-			s.settled(context.Background(), p, entry.Result{})
+			p := addPendingWrite(b, s, i)
+			s.finishWrite(context.Background(), p, entry.Result{})
 		}
 	}()
 	var worst time.Duration
 	for b.Loop() {
 		time.Sleep(time.Millisecond) // a person clicks
 		began := time.Now()
-		if _, err := s.answerHere(rep, readCall{Kind: readStat, Path: "folder 000000"}); err != nil {
+		if _, err := s.readLocal(rep, readRequest{Kind: readStat, Path: "folder 000000"}); err != nil {
 			b.Fatal(err)
 		}
 		worst = max(worst, time.Since(began))

@@ -10,37 +10,37 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// person makes an account with a space of its own; n tells it from others.
-func person(t *testing.T, ctx context.Context, at *raftnodetest.Box, name string, n int) (ident.AccountID, ident.ShardID) {
+// createUser makes an account with a space of its own; n tells it from others.
+func createUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, name string, n int) (ident.AccountID, ident.ShardID) {
 	t.Helper()
 	id, space := ident.AccountID(fmt.Sprintf("%016x", n)), raftnodetest.SpaceID(name)
-	first, err := at.Node.First(space, id, 2)
+	first, err := at.Node.InitialReplicas(space, id, 2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	acc := circlestate.Account{ID: id, Name: name, Space: space, KeeperKey: at.Keeper.Public(), SealedKey: []byte{1}, Password: []byte{1}}
-	mustCommand(t, ctx, at, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, Space: &circlestate.NewSpace{
+	acc := circlestate.Account{ID: id, Name: name, Space: space, KeeperKey: at.KeeperKey.Public(), SealedKey: []byte{1}, Password: []byte{1}}
+	mustCommand(t, ctx, at, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, Space: &circlestate.SpaceSpec{
 		Space: circlestate.Space{ID: space, Name: name, Owner: id, Copies: 2}, Replicas: first,
 	}}})
 	return id, space
 }
 
-// removePerson ends an account. Its space stays.
-func removePerson(t *testing.T, ctx context.Context, at *raftnodetest.Box, id ident.AccountID) {
+// removeUser ends an account. Its space stays.
+func removeUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, id ident.AccountID) {
 	t.Helper()
 	var a circlestate.Account
-	if err := at.Node.Directory(func(v circlestate.View) error {
+	if err := at.Node.ViewCircleState(func(v circlestate.View) error {
 		a, _ = v.Account(id)
 		return nil
 	}); err != nil {
 		t.Fatal(err)
 	}
-	mustCommand(t, ctx, at, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: id, If: a.Version}})
+	mustCommand(t, ctx, at, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: id, IfVersion: a.Version}})
 }
 
 func mustCommand(t *testing.T, ctx context.Context, at *raftnodetest.Box, c circlestate.Command) {
 	t.Helper()
-	out, err := at.Node.Command(ctx, c)
+	out, err := at.Node.ProposeCommand(ctx, c)
 	if err != nil || out.Code != circlestate.Done {
 		t.Fatalf("%v, %v", out.Code, err)
 	}
@@ -48,45 +48,45 @@ func mustCommand(t *testing.T, ctx context.Context, at *raftnodetest.Box, c circ
 
 // Whoever was removed, on either side, what they wrote on a branch comes home with it: into
 // their space where the others have it, and else into one of the keeper who brings it.
-func TestWhatARemovedPersonWroteComesHome(t *testing.T) {
+func TestMerge_KeepsFilesOfRemovedUsers(t *testing.T) {
 	var zoe ident.AccountID
-	var zoes ident.ShardID
+	var zoeSpace ident.ShardID
 	before := func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		zoe, zoes = person(t, ctx, c.Box("a"), "zoe", 1)
-		waitVoters(t, ctx, c, zoes, 2)
+		zoe, zoeSpace = createUser(t, ctx, c.Box("a"), "zoe", 1)
+		waitForVoterCount(t, ctx, c, zoeSpace, 2)
 	}
-	inTwoBranchesAfter(t, before, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+	withSplitBrainAfter(t, before, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b := c.Box("a"), c.Box("b")
-		until(t, ctx, "zoe's space goes on at both", func() bool {
-			return shardAt(t, ctx, a, zoes).Leads && shardAt(t, ctx, b, zoes).Leads
+		waitUntil(t, ctx, "zoe's space goes on at both", func() bool {
+			return shardStatusAt(t, ctx, a, zoeSpace).IsLeader && shardStatusAt(t, ctx, b, zoeSpace).IsLeader
 		})
-		removePerson(t, ctx, b, zoe)
-		mustPut(t, ctx, a, zoes, "letter", pattern(100_003))
-		yan, yans := person(t, ctx, a, "yan", 2)
-		until(t, ctx, "yan's space is there", func() bool { return shardAt(t, ctx, a, yans).Leads })
-		mustPut(t, ctx, a, yans, "song", pattern(100_004))
-		removePerson(t, ctx, a, yan)
+		removeUser(t, ctx, b, zoe)
+		mustPut(t, ctx, a, zoeSpace, "letter", patternBytes(100_003))
+		yan, yanSpace := createUser(t, ctx, a, "yan", 2)
+		waitUntil(t, ctx, "yan's space is there", func() bool { return shardStatusAt(t, ctx, a, yanSpace).IsLeader })
+		mustPut(t, ctx, a, yanSpace, "song", patternBytes(100_004))
+		removeUser(t, ctx, a, yan)
 
 		if err := c.MergeInto(ctx, "a"); err != nil {
 			t.Fatal(err)
 		}
-		together(t, ctx, c, space)
-		waitVoters(t, ctx, c, yans, 2)
-		until(t, ctx, "both have all of it", func() bool {
-			for _, s := range []ident.ShardID{zoes, yans} {
-				if whole, err := c.Complete(ctx, s); !whole || err != nil {
+		waitForMergedBranches(t, ctx, c, space)
+		waitForVoterCount(t, ctx, c, yanSpace, 2)
+		waitUntil(t, ctx, "both have all of it", func() bool {
+			for _, s := range []ident.ShardID{zoeSpace, yanSpace} {
+				if isComplete, err := c.AllReplicasComplete(ctx, s); !isComplete || err != nil {
 					return false
 				}
 			}
 			return true
 		})
-		mustGet(t, ctx, b, zoes, "letter", pattern(100_003))
-		mustGet(t, ctx, b, yans, "song", pattern(100_004))
-		if err := b.Node.Directory(func(v circlestate.View) error {
-			if s, ok := v.Space(yans); !ok || s.Owner != a.Account || s.Name != "yan" {
+		mustGet(t, ctx, b, zoeSpace, "letter", patternBytes(100_003))
+		mustGet(t, ctx, b, yanSpace, "song", patternBytes(100_004))
+		if err := b.Node.ViewCircleState(func(v circlestate.View) error {
+			if s, ok := v.Space(yanSpace); !ok || s.Owner != a.Account || s.Name != "yan" {
 				t.Errorf("yan's space: %+v", s)
 			}
-			if s, ok := v.Space(zoes); !ok || s.Owner != zoe {
+			if s, ok := v.Space(zoeSpace); !ok || s.Owner != zoe {
 				t.Errorf("zoe's space: %+v", s)
 			}
 			for _, id := range []ident.AccountID{zoe, yan} {

@@ -23,40 +23,40 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// branches brings home what only a retired state has: it is compared with the state of the others, and the difference
+// branchMerger brings home what only a retired state has: it is compared with the state of the others, and the difference
 // is offered as writes and commands, until they have all of it.
-type branches struct {
-	*base
-	settler *settler
-	planner *planner
-	copies  *copies
-	spaces  *spaces
+type branchMerger struct {
+	*nodeCore
+	proposer      *entryProposer
+	planner       *placementPlanner
+	stateTransfer *stateTransfer
+	spaces        *spaceRegistry
 
-	mu   sync.Mutex
-	list []*branch
+	mu      sync.Mutex
+	pending []*branch
 }
 
-const branchEvery = 2 * time.Second
+const branchMergeInterval = 2 * time.Second
 
 // branch is a state that was retired and is not home yet.
 type branch struct {
-	shard ident.ShardID
-	id    ident.ReplicaID
-	path  string
-	state *kv.Store
-	next  time.Time // a state to compare with is fetched then, where this box holds none
+	shard     ident.ShardID
+	id        ident.ReplicaID
+	path      string
+	state     *kv.Store
+	nextFetch time.Time // a state to compare with is fetched then, where this box holds none
 }
 
 // openAll finds the branches on disk, and those that are kept aside.
-func (bs *branches) openAll() error {
-	shards := bs.folder.Dir
-	aside, err := statedir.Glob(filepath.Join(shards, "*"+statedir.DotBranch+statedir.DotDamaged+"*"))
-	files, err2 := statedir.Glob(filepath.Join(shards, "*"+statedir.DotBranch))
+func (bs *branchMerger) openAll() error {
+	shards := bs.replicaDir.Dir
+	quarantined, err := statedir.Glob(filepath.Join(shards, "*"+statedir.SuffixBranch+statedir.SuffixQuarantined+"*"))
+	files, err2 := statedir.Glob(filepath.Join(shards, "*"+statedir.SuffixBranch))
 	if err := errors.Join(err, err2); err != nil {
 		return fmt.Errorf("open branches: %w", err)
 	}
-	for _, f := range aside {
-		bs.damaged(f)
+	for _, f := range quarantined {
+		bs.recordQuarantined(f)
 	}
 	for _, f := range files {
 		if err := bs.open(f); err != nil {
@@ -67,18 +67,18 @@ func (bs *branches) openAll() error {
 }
 
 // open has a branch brought home. One that is damaged is kept aside, as a journal is: what it had may be known to nobody.
-func (bs *branches) open(path string) error {
-	shard, id, ok := replicadir.ParseName(strings.TrimSuffix(filepath.Base(path), statedir.DotBranch) + statedir.DotDB)
+func (bs *branchMerger) open(path string) error {
+	shard, id, ok := replicadir.ParseStateFileName(strings.TrimSuffix(filepath.Base(path), statedir.SuffixBranch) + statedir.SuffixDB)
 	if !ok || slices.ContainsFunc(bs.all(), func(b *branch) bool { return b.path == path }) {
 		return nil
 	}
 	state, err := kv.Open(path)
 	if errors.Is(err, kv.ErrDamaged) {
 		bs.log.Error("branch damaged", "shard", shard, "err", err)
-		aside := statedir.AsideName(path, bs.now())
-		err := atomicfile.Rename(path, aside)
+		quarantined := statedir.QuarantinePath(path, bs.now())
+		err := atomicfile.Rename(path, quarantined)
 		if err == nil {
-			bs.damaged(aside)
+			bs.recordQuarantined(quarantined)
 		}
 		return err
 	}
@@ -86,114 +86,114 @@ func (bs *branches) open(path string) error {
 		return err
 	}
 	index, term := state.Applied()
-	bs.health.branched(shard, entry.Position{Term: term, Index: index})
+	bs.health.recordBranchEnd(shard, entry.Position{Term: term, Index: index})
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
-	bs.list = append(bs.list, &branch{shard: shard, id: id, path: path, state: state})
-	bs.stir.raise()
+	bs.pending = append(bs.pending, &branch{shard: shard, id: id, path: path, state: state})
+	bs.activity.raise()
 	return nil
 }
 
-// damaged remembers a branch that is kept aside.
-func (bs *branches) damaged(path string) {
-	name, _, _ := strings.Cut(filepath.Base(path), statedir.DotBranch)
-	if shard, _, ok := replicadir.ParseName(name + statedir.DotDB); ok {
-		bs.health.keptAside(DamagedJournal{Space: shard, File: filepath.Base(path), branch: true})
+// recordQuarantined remembers a branch that is kept aside.
+func (bs *branchMerger) recordQuarantined(path string) {
+	name, _, _ := strings.Cut(filepath.Base(path), statedir.SuffixBranch)
+	if shard, _, ok := replicadir.ParseStateFileName(name + statedir.SuffixDB); ok {
+		bs.health.addQuarantined(QuarantinedJournal{Space: shard, File: filepath.Base(path), inShardsDir: true})
 	}
 }
 
 // all returns the branches that are not home yet.
-func (bs *branches) all() []*branch {
+func (bs *branchMerger) all() []*branch {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
-	return append([]*branch(nil), bs.list...)
+	return append([]*branch(nil), bs.pending...)
 }
 
 // run brings home what the branches have. After each round it calls then, while no branch fills a journal; that
 // says whether it has work left.
-func (bs *branches) run(ctx context.Context, then func(context.Context) bool) {
-	bs.stir.keepLooking(ctx, branchEvery, func() bool {
+func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context) bool) {
+	bs.activity.poll(ctx, branchMergeInterval, func() bool {
 		for _, b := range bs.all() {
-			done, err := bs.bringHome(ctx, b)
+			done, err := bs.mergeStep(ctx, b)
 			switch {
 			case ctx.Err() != nil:
 				return false
 			case err != nil:
 				bs.log.Info("branch waits", "shard", b.shard, "err", err)
 			case done:
-				bs.end(b)
+				bs.removeMerged(b)
 			}
 		}
-		return then(ctx) || len(bs.all()) > 0
+		return afterRound(ctx) || len(bs.all()) > 0
 	})
 }
 
-// bringHome takes one step; it is done when nothing is left to bring and nothing that was
+// mergeStep takes one step; it is done when nothing is left to bring and nothing that was
 // brought waits to be decided.
-func (bs *branches) bringHome(ctx context.Context, b *branch) (done bool, err error) {
+func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, err error) {
 	rep := bs.replicas.get(b.shard)
-	if rep != nil && (rep.parted() || rep.in() == ending) { // its state may be the branch itself
-		return false, errParted
+	if rep != nil && (rep.hasDiverged() || rep.currentPhase() == phaseEnding) { // its state may be the branch itself
+		return false, errDiverged
 	}
 	if b.shard == ident.CircleShard {
-		return bs.bringRecords(ctx, b)
+		return bs.mergeCircleState(ctx, b)
 	}
 	switch {
-	case bs.circle.removed(b.shard):
+	case bs.circle.isSpacePurged(b.shard):
 		return true, nil
-	case rep != nil && rep.failure() == nil && rep.Applied() > 0:
-		return bs.recovery.Compare(b.shard, b.id, b.state, rep.State)
-	case rep == nil && bs.circle.lost(b.shard):
-		return bs.revive(ctx, b)
-	case rep != nil || bs.circle.placedHere(b.shard):
+	case rep != nil && rep.failure() == nil && rep.AppliedIndex() > 0:
+		return bs.recovery.MergeBranchBatch(b.shard, b.id, b.state, rep.State)
+	case rep == nil && bs.circle.isSpaceLost(b.shard):
+		return bs.restartLostSpace(ctx, b)
+	case rep != nil || bs.circle.isPlacedHere(b.shard):
 		return false, errNoReplica
-	case bs.now().Before(b.next) || len(bs.spaces.Space(b.shard).out.IDs()) > 0:
+	case bs.now().Before(b.nextFetch) || len(bs.spaces.Space(b.shard).outbox.PendingIDs()) > 0:
 		return false, nil
 	}
-	b.next = bs.now().Add(snapshotHold) // the same copy would be given again
-	if err := bs.copies.fetch(ctx, b.shard, bs.circle.holders(b.shard), 0); err != nil {
+	b.nextFetch = bs.now().Add(snapshotMaxAge) // the same copy would be given again
+	if err := bs.stateTransfer.fetchPeerState(ctx, b.shard, bs.circle.holders(b.shard), 0); err != nil {
 		return false, err
 	}
-	err = bs.recovery.WithPeerCopy(b.shard, func(theirs *kv.Store) (err error) {
-		done, err = bs.recovery.Compare(b.shard, b.id, b.state, theirs)
+	err = bs.recovery.WithPeerState(b.shard, func(theirs *kv.Store) (err error) {
+		done, err = bs.recovery.MergeBranchBatch(b.shard, b.id, b.state, theirs)
 		return err
 	})
 	return done, err
 }
 
-// revive restarts a lost space of which this box has a branch. The space starts empty, and the
+// restartLostSpace restarts a lost space of which this box has a branch. The space starts empty, and the
 // next steps fill it from the branch. An empty branch is done: the space stays lost.
-func (bs *branches) revive(ctx context.Context, b *branch) (done bool, err error) {
+func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done bool, err error) {
 	if index, _ := b.state.Applied(); index == 0 {
 		return true, nil
 	}
-	var loss *circlestate.Vacancy
-	err = bs.circle.Directory(func(v circlestate.View) error {
+	var loss *circlestate.LostSpace
+	err = bs.circle.ViewCircleState(func(v circlestate.View) error {
 		p, _ := v.Placement(b.shard)
-		loss = p.Loss
+		loss = p.Lost
 		return nil
 	})
-	if err != nil || loss == nil || slices.Contains(loss.Refused, bs.cfg.Box) {
-		return false, cmp.Or(err, ErrLost) // the loss is not committed yet, or this box's keeper chose it
+	if err != nil || loss == nil || slices.Contains(loss.RefusingBoxes, bs.cfg.Box) {
+		return false, cmp.Or(err, ErrSpaceLost) // the loss is not committed yet, or this box's keeper chose it
 	}
-	ctx, end := context.WithTimeout(ctx, offerFor)
-	defer end()
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
 	// mutant: leave a lost space with a branch lost
-	err = bs.planner.BeginAnew(ctx, b.shard)
+	err = bs.planner.ResetLostSpace(ctx, b.shard)
 	return false, err
 }
 
-// bringRecords brings home what the branch knows of people and spaces.
-func (bs *branches) bringRecords(ctx context.Context, b *branch) (bool, error) {
-	if bs.circle.Apart() {
-		return false, ErrApart
+// mergeCircleState brings home what the branch knows of people and spaces.
+func (bs *branchMerger) mergeCircleState(ctx context.Context, b *branch) (bool, error) {
+	if bs.circle.Partitioned() {
+		return false, ErrPartitioned
 	}
 	var cs []circlestate.Command
 	err := b.state.View(func(r kv.Reader) error {
-		return bs.circle.Directory(func(theirs circlestate.View) error {
-			mine := bs.machine.View(r)
+		return bs.circle.ViewCircleState(func(theirs circlestate.View) error {
+			mine := bs.circleFSM.View(r)
 			m, err := confstate.Read(r)
-			cs = circlestate.Branch(mine, theirs, bs.cfg.Box, m.Alone(b.id))
+			cs = circlestate.BranchCommands(mine, theirs, bs.cfg.Box, m.IsSoleVoter(b.id))
 			return errors.Join(err, mine.Err())
 		})
 	})
@@ -201,51 +201,51 @@ func (bs *branches) bringRecords(ctx context.Context, b *branch) (bool, error) {
 		return false, err
 	}
 	for _, c := range cs {
-		if err := bs.bringRecord(ctx, c); err != nil {
+		if err := bs.mergeCommand(ctx, c); err != nil {
 			return false, err
 		}
 	}
 	return len(cs) == 0, nil
 }
 
-// bringRecord has the circle take over one record. A refusal is for the next round,
+// mergeCommand has the circle take over one record. A refusal is for the next round,
 // which sees what is there by then.
-func (bs *branches) bringRecord(ctx context.Context, c circlestate.Command) error {
-	for _, s := range []*circlestate.NewSpace{c.CreateSpace, spaceOf(c.PutAccount)} {
+func (bs *branchMerger) mergeCommand(ctx context.Context, c circlestate.Command) error {
+	for _, s := range []*circlestate.SpaceSpec{c.CreateSpace, newSpaceOf(c.PutAccount)} {
 		if s == nil {
 			continue
 		}
-		first, err := bs.planner.First(s.Space.ID, s.Space.Owner, s.Space.Copies)
+		first, err := bs.planner.InitialReplicas(s.Space.ID, s.Space.Owner, s.Space.Copies)
 		if err != nil {
 			first = []placement.Replica{{ID: 1, Box: bs.cfg.Box, Role: placement.Voter}}
 		}
-		if bs.replicas.get(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.First, func(r placement.Replica) bool { return !bs.peers.Active(r.Box) }) {
-			first = s.Space.First // its replicas go on under their numbers
+		if bs.replicas.get(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.InitialReplicas, func(r placement.Replica) bool { return !bs.peers.IsMember(r.Box) }) {
+			first = s.Space.InitialReplicas // its replicas go on under their numbers
 		}
 		s.Replicas = first
 	}
-	ctx, end := context.WithTimeout(ctx, offerFor)
-	defer end()
-	out, err := bs.settler.Command(ctx, c)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	out, err := bs.proposer.ProposeCommand(ctx, c)
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("record of a branch refused: %s", out.Code)
 	}
 	return err
 }
 
-func spaceOf(p *circlestate.PutAccount) *circlestate.NewSpace {
+func newSpaceOf(p *circlestate.PutAccount) *circlestate.SpaceSpec {
 	if p == nil {
 		return nil
 	}
 	return p.Space
 }
 
-// end forgets a branch that is home.
-func (bs *branches) end(b *branch) {
+// removeMerged forgets a branch that is home.
+func (bs *branchMerger) removeMerged(b *branch) {
 	bs.mu.Lock()
-	for i, o := range bs.list {
+	for i, o := range bs.pending {
 		if o == b {
-			bs.list = append(bs.list[:i:i], bs.list[i+1:]...)
+			bs.pending = append(bs.pending[:i:i], bs.pending[i+1:]...)
 			break
 		}
 	}
@@ -257,15 +257,15 @@ func (bs *branches) end(b *branch) {
 	bs.log.Info("branch is home", "shard", b.shard)
 }
 
-// needed tells what the branches need.
-func (bs *branches) needed(ctx context.Context, tell func(chunk.Hash)) error {
+// visitNeededChunks tells what the branches need.
+func (bs *branchMerger) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	for _, b := range bs.all() {
 		if b.shard == ident.CircleShard {
 			continue
 		}
-		err := bs.contents.walkState(ctx, b.state, tell)
-		home := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // a stop ends a walk, too
-		if err != nil && !home {
+		err := bs.contents.walkStateChunks(ctx, b.state, visit)
+		merged := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // a stop ends a walk, too
+		if err != nil && !merged {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // Rule: a branch whose walk a stop has ended is not taken for one that needs nothing.
-func TestABranchThatWasNotReadKeepsAllChunks(t *testing.T) {
+func TestBranch_InterruptedChunkWalkReturnsError(t *testing.T) {
 	state, err := kv.Open(filepath.Join(t.TempDir(), "branch"))
 	if err != nil {
 		t.Fatal(err)
@@ -19,8 +19,8 @@ func TestABranchThatWasNotReadKeepsAllChunks(t *testing.T) {
 	if err := state.Close(); err != nil {
 		t.Fatal(err)
 	}
-	bs := &branches{base: &base{contents: &contents{}}, list: []*branch{{shard: ident.CircleShard + 1, state: state}}}
-	if err := bs.needed(t.Context(), func(chunk.Hash) {}); !errors.Is(err, kv.ErrClosed) {
+	bs := &branchMerger{nodeCore: &nodeCore{contents: &contentStore{}}, pending: []*branch{{shard: ident.CircleShard + 1, state: state}}}
+	if err := bs.visitNeededChunks(t.Context(), func(chunk.Hash) {}); !errors.Is(err, kv.ErrClosed) {
 		t.Errorf("got %v, want ErrClosed", err)
 	}
 }

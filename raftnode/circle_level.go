@@ -12,23 +12,23 @@ import (
 	"redhen/raftnode/network/peer"
 )
 
-// ErrOldBox says that what was asked needs a level of formats that some box of the circle
+// ErrOutdatedBox says that what was asked needs a level of formats that some box of the circle
 // does not read yet. Nothing was changed.
-var ErrOldBox = errors.New("a box of the circle must be updated first")
+var ErrOutdatedBox = errors.New("a box of the circle must be updated first")
 
 // Level is Node.Level.
-func (c *circle) Level() uint64 {
-	return c.levelBy(circlestate.View.Formats)
+func (c *circleReader) Level() uint64 {
+	return c.readLevel(circlestate.View.StoredLevel)
 }
 
-// levelOf returns the level of formats that a box has said it reads. It is for what is sent
+// boxLevel returns the level of formats that a box has said it reads. It is for what is sent
 // and never stored: until the circle has agreed, the box may still go back.
-func (c *circle) levelOf(box ident.BoxID) uint64 {
-	return c.levelBy(func(v circlestate.View) uint64 { return max(v.Formats(), v.BoxSettings(box).Reads) })
+func (c *circleReader) boxLevel(box ident.BoxID) uint64 {
+	return c.readLevel(func(v circlestate.View) uint64 { return max(v.StoredLevel(), v.BoxSettings(box).SupportedLevel) })
 }
 
-func (c *circle) levelBy(read func(circlestate.View) uint64) (level uint64) {
-	_ = c.Directory(func(v circlestate.View) error { // the first level is always right
+func (c *circleReader) readLevel(read func(circlestate.View) uint64) (level uint64) {
+	_ = c.ViewCircleState(func(v circlestate.View) error { // the first level is always right
 		level = read(v)
 		return nil
 	})
@@ -44,18 +44,20 @@ func (s *Space) level() uint64 {
 	return min(s.circle.Level(), catalog.Level)
 }
 
-// canAsk reports whether a box has the services of level 2, and may be in reach.
-func (c *circle) canAsk(box ident.BoxID) bool { return c.peers.MayBeThere(box) && c.levelOf(box) >= 2 }
-
-// readers returns those of the boxes that understand a question.
-func (c *circle) readers(boxes []ident.BoxID, kind readKind) []ident.BoxID {
-	return slices.DeleteFunc(boxes, func(box ident.BoxID) bool { return kind > readStats && c.levelOf(box) < 2 })
+// canCallLevel2 reports whether a box has the services of level 2, and may be in reach.
+func (c *circleReader) canCallLevel2(box ident.BoxID) bool {
+	return c.peers.MayBeOnline(box) && c.boxLevel(box) >= 2
 }
 
-// askList asks a box for a list, if it has the services of level 2 and may be in reach.
-func askList[T any](ctx context.Context, c *circle, box ident.BoxID, service string, question any) ([]T, error) {
-	if !c.canAsk(box) {
-		return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), ErrApart)
+// boxesSupporting returns those of the boxes that understand a question.
+func (c *circleReader) boxesSupporting(boxes []ident.BoxID, kind readKind) []ident.BoxID {
+	return slices.DeleteFunc(boxes, func(box ident.BoxID) bool { return kind > readStats && c.boxLevel(box) < 2 })
+}
+
+// callList asks a box for a list, if it has the services of level 2 and may be in reach.
+func callList[T any](ctx context.Context, c *circleReader, box ident.BoxID, service string, request any) ([]T, error) {
+	if !c.canCallLevel2(box) {
+		return nil, fmt.Errorf("call %s at %s: %w", service, box.Short(), ErrPartitioned)
 	}
-	return peer.CallList[T](ctx, c.line, box, service, question)
+	return peer.CallList[T](ctx, c.rpc, box, service, request)
 }

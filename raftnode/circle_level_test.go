@@ -18,96 +18,98 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// files is one space of a circle under test.
-type files struct {
+// spaceFixture is one space of a circle under test.
+type spaceFixture struct {
 	*testing.T
-	ctx   context.Context
-	c     *raftnodetest.Circle
-	space ident.ShardID
+	ctx    context.Context
+	circle *raftnodetest.Circle
+	space  ident.ShardID
 }
 
-// withFiles runs fn with a space that the first boxes hold, so many of them.
-func withFiles(t *testing.T, boxes string, copies int, fn func(files)) {
-	inCircle(t, strings.Fields(boxes), func(t *testing.T, _ context.Context, c *raftnodetest.Circle) {
+// withSpaceFixture runs fn with a space that the first boxes hold, so many of them.
+func withSpaceFixture(t *testing.T, boxes string, copies int, fn func(spaceFixture)) {
+	withCircle(t, strings.Fields(boxes), func(t *testing.T, _ context.Context, c *raftnodetest.Circle) {
 		ctx, end := context.WithTimeout(t.Context(), time.Hour)
 		defer end()
-		waitVoters(t, ctx, c, ident.CircleShard, len(c.All()))
-		space, err := c.All()[0].NewSpaceOf(ctx, "files", copies)
+		waitForVoterCount(t, ctx, c, ident.CircleShard, len(c.AllBoxes()))
+		space, err := c.AllBoxes()[0].CreateSpaceWithCopies(ctx, "files", copies)
 		if err != nil {
 			t.Fatal(err)
 		}
-		waitVoters(t, ctx, c, space, copies)
-		fn(files{t, ctx, c, space})
+		waitForVoterCount(t, ctx, c, space, copies)
+		fn(spaceFixture{t, ctx, c, space})
 	})
 }
 
-func (f files) at(box string) *raftnode.Space { return f.c.Box(box).Node.Space(f.space) }
+func (f spaceFixture) spaceAt(box string) *raftnode.Space {
+	return f.circle.Box(box).Node.Space(f.space)
+}
 
-func (f files) check(err error) {
+func (f spaceFixture) must(err error) {
 	f.Helper()
 	if err != nil {
 		f.Fatal(err)
 	}
 }
 
-// rise updates all boxes and waits for the switch.
-func (f files) rise() {
+// upgradeToLevel2 updates all boxes and waits for the switch.
+func (f spaceFixture) upgradeToLevel2() {
 	f.Helper()
-	f.check(f.c.Rise(f.ctx, 2))
-	for _, b := range f.c.Up() {
-		until(f.T, f.ctx, "the switch", func() bool { return f.level(b.Name) == 2 })
+	f.must(f.circle.RaiseLevel(f.ctx, 2))
+	for _, b := range f.circle.RunningBoxes() {
+		waitUntil(f.T, f.ctx, "the switch", func() bool { return f.levelAt(b.Name) == 2 })
 	}
 }
 
-func (f files) level(box string) uint64 {
+func (f spaceFixture) levelAt(box string) uint64 {
 	f.Helper()
-	rules, err := f.at(box).Rules(f.ctx)
-	f.check(err)
+	rules, err := f.spaceAt(box).Rules(f.ctx)
+	f.must(err)
 	return rules.Level
 }
 
-func (f files) put(box, path, text string) {
+func (f spaceFixture) put(box, path, text string) {
 	f.Helper()
-	mustPut(f.T, f.ctx, f.c.Box(box), f.space, path, []byte(text))
+	mustPut(f.T, f.ctx, f.circle.Box(box), f.space, path, []byte(text))
 }
 
-func (f files) write(box string, op catalog.Op) catalog.Status {
+func (f spaceFixture) writeOp(box string, op catalog.Op) catalog.Status {
 	f.Helper()
-	out, _, err := f.at(box).Write(f.ctx, f.c.Box(box).Account, op, 0)
-	f.check(err)
+	out, _, err := f.spaceAt(box).Write(f.ctx, f.circle.Box(box).Account, op, 0)
+	f.must(err)
 	return out.Status
 }
 
-// ifMatch is an edit of what a box sees now, under that condition.
-func (f files) ifMatch(box, path, text string) catalog.Op {
+// conditionalPutOp is an edit of what a box sees now, under that condition.
+func (f spaceFixture) conditionalPutOp(box, path, text string) catalog.Op {
 	f.Helper()
-	op, err := f.c.Box(box).PutOp(f.ctx, f.space, path, []byte(text))
-	f.check(err)
-	op.If.Match = &op.Base
+	op, err := f.circle.Box(box).PreparePut(f.ctx, f.space, path, []byte(text))
+	f.must(err)
+	op.If.Match = &op.BaseWrite
 	return op
 }
 
-func (f files) cutOff(box string) {
-	f.c.Mesh.Partition([]ident.BoxID{f.c.Box(box).Key.BoxID()})
+func (f spaceFixture) isolate(box string) {
+	f.circle.Mesh.Partition([]ident.BoxID{f.circle.Box(box).Key.BoxID()})
 	time.Sleep(20 * time.Second)
 }
 
-func (f files) together() {
+func (f spaceFixture) healAndSync() {
 	f.Helper()
-	f.c.Mesh.Heal()
-	wait(f.T, f.ctx, "settled", func() (bool, error) { return f.c.Settled(f.ctx, f.space) })
-	wait(f.T, f.ctx, "the same", func() (bool, error) { return f.c.Same(f.space) })
+	f.circle.Mesh.Heal()
+	waitUntilOK(f.T, f.ctx, "settled", func() (bool, error) { return f.circle.AllWritesResolved(f.ctx, f.space) })
+	waitUntilOK(f.T, f.ctx, "the same", func() (bool, error) { return f.circle.StatesEqual(f.space) })
 }
 
-// wantTexts compares what the files at the top say, whatever they are called.
-func (f files) wantTexts(box string, want ...string) {
+// checkContents compares what the files at the top say, whatever they are called.
+func (f spaceFixture) checkContents(box string, want ...string) {
 	f.Helper()
-	list, err := f.at(box).List(f.ctx, "", "", 100)
-	f.check(err)
+	list, err := f.spaceAt(box).List(f.ctx, "", "", 100)
+	f.must(err)
 	var got []string
 	for _, e := range list {
-		b, err := f.c.Box(box).Get(f.ctx, f.space, e.Name)
-		f.check(err)
+		b, err := f.circle.Box(box).Get(f.ctx, f.space, e.Name)
+		f.must(err)
 		got = append(got, string(b))
 	}
 	if slices.Sort(got); !slices.Equal(got, want) {
@@ -115,215 +117,215 @@ func (f files) wantTexts(box string, want ...string) {
 	}
 }
 
-func (f files) removed(box string) []catalog.Removed {
+func (f spaceFixture) trashAt(box string) []catalog.TrashEntry {
 	f.Helper()
-	rows, err := f.at(box).Removed(f.ctx, "", 100)
-	f.check(err)
+	rows, err := f.spaceAt(box).ListTrash(f.ctx, "", 100)
+	f.must(err)
 	return rows
 }
 
-func TestASpaceSwitchesByItselfWhenTheLastBoxIsUpdated(t *testing.T) {
-	withFiles(t, "a b c", 3, func(f files) {
+func TestLevel_SpaceUpgradesAfterLastBox(t *testing.T) {
+	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.put("a", "Masse", "1")
 		f.put("a", "Maße", "2")
-		f.check(errors.Join(f.c.Box("a").Reads(f.ctx, 2), f.c.Box("b").Reads(f.ctx, 2)))
+		f.must(errors.Join(f.circle.Box("a").AnnounceLevel(f.ctx, 2), f.circle.Box("b").AnnounceLevel(f.ctx, 2)))
 		f.put("a", "more", "3")
 		time.Sleep(time.Minute)
-		_, _, err := f.at("a").Write(f.ctx, "", catalog.Op{Kind: catalog.Tidy}, 0)
-		if f.level("a") != 1 || !errors.Is(err, raftnode.ErrOldBox) {
-			f.Errorf("with an old box: level %d, %v", f.level("a"), err)
+		_, _, err := f.spaceAt("a").Write(f.ctx, "", catalog.Op{Kind: catalog.Cleanup}, 0)
+		if f.levelAt("a") != 1 || !errors.Is(err, raftnode.ErrOutdatedBox) {
+			f.Errorf("with an old box: level %d, %v", f.levelAt("a"), err)
 		}
-		f.rise()
-		f.together()
-		mustGet(f.T, f.ctx, f.c.Box("c"), f.space, "Maße (2)", []byte("2"))
-		wait(f.T, f.ctx, "nothing is left to do", func() (bool, error) { return f.c.Asleep(f.ctx, f.space) })
-		f.check(f.c.Box("b").Node.Directory(func(v circlestate.View) error {
-			row, _ := v.Diary(2)[0].Numbered()
-			if _, twice := v.Diary(2)[1].Numbered(); twice || row.Whose != f.c.Box("a").Account || !slices.Equal(row.Paths, []string{"Maße (2)"}) {
-				return fmt.Errorf("the diary has %+v", v.Diary(2))
+		f.upgradeToLevel2()
+		f.healAndSync()
+		mustGet(f.T, f.ctx, f.circle.Box("c"), f.space, "Maße (2)", []byte("2"))
+		waitUntilOK(f.T, f.ctx, "nothing is left to do", func() (bool, error) { return f.circle.AllReplicasAsleep(f.ctx, f.space) })
+		f.must(f.circle.Box("b").Node.ViewCircleState(func(v circlestate.View) error {
+			row, _ := v.Events(2)[0].AsRenumberedFilesEvent()
+			if _, twice := v.Events(2)[1].AsRenumberedFilesEvent(); twice || row.Owner != f.circle.Box("a").Account || !slices.Equal(row.Paths, []string{"Maße (2)"}) {
+				return fmt.Errorf("the diary has %+v", v.Events(2))
 			}
 			return nil
 		}))
 	})
 }
 
-func TestWhatABoxApartSaidYesToStaysInSight(t *testing.T) {
+func TestEarlyAck_PartitionedWriteStaysVisible(t *testing.T) {
 	for _, restart := range []bool{false, true} {
-		withFiles(t, "a b c", 3, func(f files) {
-			f.rise()
+		withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
+			f.upgradeToLevel2()
 			f.put("c", "f", "first")
-			f.cutOff("c")
-			yes, no := f.ifMatch("c", "f", "yes"), f.ifMatch("c", "f", "no")
-			if a, b := f.write("c", yes), f.write("c", no); a != catalog.Done || b != catalog.Precondition {
+			f.isolate("c")
+			yes, no := f.conditionalPutOp("c", "f", "yes"), f.conditionalPutOp("c", "f", "no")
+			if a, b := f.writeOp("c", yes), f.writeOp("c", no); a != catalog.Done || b != catalog.PreconditionFailed {
 				f.Fatalf("got %v and %v", a, b)
 			}
 			f.put("a", "f", "rival")
 			if restart {
-				f.c.Box("c").CutPower()
-				f.check(f.c.Box("c").Start())
+				f.circle.Box("c").CutPower()
+				f.must(f.circle.Box("c").Start())
 			}
-			f.together()
-			f.wantTexts("a", "rival", "yes")
+			f.healAndSync()
+			f.checkContents("a", "rival", "yes")
 		})
 	}
 }
 
 // The write reaches the leader and is refused there; its box hears nothing any more, and says yes.
-func TestAPromiseMendsARefusalThatNobodyHeard(t *testing.T) {
-	withFiles(t, "a b c", 3, func(f files) {
-		f.rise()
-		leader, deaf := leaderOf(f.T, f.ctx, f.c, f.space).Name, "c"
+func TestEarlyAck_OverridesUndeliveredRejection(t *testing.T) {
+	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
+		f.upgradeToLevel2()
+		leader, deaf := waitForLeader(f.T, f.ctx, f.circle, f.space).Name, "c"
 		if leader == deaf {
 			deaf = "b"
 		}
 		f.put(deaf, "f", "first")
-		f.check(f.at(leader).Barrier(f.ctx)) // the rival must replace "first", which may not be applied there yet
-		op := f.ifMatch(deaf, "f", "yes")
-		from, to := f.c.Box(leader).Key.BoxID(), f.c.Box(deaf).Key.BoxID()
-		f.c.Mesh.SetLink(from, to, transport.Link{Latency: 20 * time.Second})
+		f.must(f.spaceAt(leader).Barrier(f.ctx)) // the rival must replace "first", which may not be applied there yet
+		op := f.conditionalPutOp(deaf, "f", "yes")
+		from, to := f.circle.Box(leader).Key.BoxID(), f.circle.Box(deaf).Key.BoxID()
+		f.circle.Mesh.SetLink(from, to, transport.LinkConfig{Latency: 20 * time.Second})
 		f.put(leader, "f", "rival")
-		if got := f.write(deaf, op); got != catalog.Done || len(f.removed(leader)) != 1 {
-			f.Fatalf("got %v, and the leader has refused %d", got, len(f.removed(leader)))
+		if got := f.writeOp(deaf, op); got != catalog.Done || len(f.trashAt(leader)) != 1 {
+			f.Fatalf("got %v, and the leader has refused %d", got, len(f.trashAt(leader)))
 		}
-		f.c.Mesh.SetLink(from, to, transport.Link{})
-		f.together()
-		f.wantTexts(leader, "rival", "yes")
-		if rows := f.removed(leader); len(rows) != 0 {
+		f.circle.Mesh.SetLink(from, to, transport.LinkConfig{})
+		f.healAndSync()
+		f.checkContents(leader, "rival", "yes")
+		if rows := f.trashAt(leader); len(rows) != 0 {
 			f.Errorf("among the removed, too: %+v", rows)
 		}
 	})
 }
 
-func TestAJournalOfLevel1ComesAfterTheSwitch(t *testing.T) {
-	withFiles(t, "a b c", 3, func(f files) {
+func TestLevel_OldJournalCommitsAfterUpgrade(t *testing.T) {
+	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		f.put("c", "f", "first")
-		f.check(f.c.Box("c").Reads(f.ctx, 2))
-		f.cutOff("c")
-		f.write("c", f.ifMatch("c", "f", "yes"))
-		f.c.Box("c").Stop()
-		f.rise()
+		f.must(f.circle.Box("c").AnnounceLevel(f.ctx, 2))
+		f.isolate("c")
+		f.writeOp("c", f.conditionalPutOp("c", "f", "yes"))
+		f.circle.Box("c").Stop()
+		f.upgradeToLevel2()
 		f.put("a", "f", "rival")
-		f.check(f.c.Box("c").Start())
-		f.together()
-		f.wantTexts("a", "rival", "yes")
+		f.must(f.circle.Box("c").Start())
+		f.healAndSync()
+		f.checkContents("a", "rival", "yes")
 	})
 }
 
 // Each of two houses goes on alone, and one rises. When it gives way, the other's space stays as an old box reads it.
-func TestABranchOfLevel2ComesHomeToLevel1(t *testing.T) {
-	withFiles(t, "a b", 2, func(f files) {
-		a, b := f.c.Box("a"), f.c.Box("b")
-		waitAllVote(f.T, f.ctx, f.c.All(), f.space)
-		f.cutOff("a")
-		f.check(errors.Join(a.TakeOver(f.ctx, b.Key.BoxID()), b.TakeOver(f.ctx, a.Key.BoxID())))
-		f.check(a.Reads(f.ctx, 2))
-		until(f.T, f.ctx, "the switch", func() bool { return f.level("a") == 2 })
+func TestLevel_NewerBranchMergesIntoLevel1(t *testing.T) {
+	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
+		a, b := f.circle.Box("a"), f.circle.Box("b")
+		waitUntilAllVote(f.T, f.ctx, f.circle.AllBoxes(), f.space)
+		f.isolate("a")
+		f.must(errors.Join(a.TakeOver(f.ctx, b.Key.BoxID()), b.TakeOver(f.ctx, a.Key.BoxID())))
+		f.must(a.AnnounceLevel(f.ctx, 2))
+		waitUntil(f.T, f.ctx, "the switch", func() bool { return f.levelAt("a") == 2 })
 		f.put("a", "ılık", "1")
 		f.put("a", "ilik", "2")
-		f.c.Mesh.Heal()
-		until(f.T, f.ctx, "a gives way", func() bool { return f.c.MergeInto(f.ctx, "a") == nil })
-		until(f.T, f.ctx, "the branch is home", func() bool { return len(branchesAt(f.T, a)) == 0 })
+		f.circle.Mesh.Heal()
+		waitUntil(f.T, f.ctx, "a gives way", func() bool { return f.circle.MergeInto(f.ctx, "a") == nil })
+		waitUntil(f.T, f.ctx, "the branch is home", func() bool { return len(branchFilesAt(f.T, a)) == 0 })
 		f.put("a", "more", "3")
-		f.together()
-		f.wantTexts("b", "1", "2", "3")
-		if got := f.level("b"); got != 1 {
+		f.healAndSync()
+		f.checkContents("b", "1", "2", "3")
+		if got := f.levelAt("b"); got != 1 {
 			f.Errorf("the old box has a state of level %d", got)
 		}
 	})
 }
 
-func TestLocksAndTheRemovedOutliveWrongClocks(t *testing.T) {
+func TestClock_LocksAndTrashSurviveSkew(t *testing.T) {
 	const year = 365 * 86400
-	for _, wrong := range []int64{60 * year, -29 * year, 12 * 3600, -12 * 3600} {
-		withFiles(t, "a b", 2, func(f files) {
-			f.rise()
+	for _, clockOffset := range []int64{60 * year, -29 * year, 12 * 3600, -12 * 3600} {
+		withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
+			f.upgradeToLevel2()
 			f.put("a", "gone", "x")
-			f.write("a", catalog.Op{Kind: catalog.Remove, Name: "gone"})
+			f.writeOp("a", catalog.Op{Kind: catalog.Remove, Name: "gone"})
 			lock := func(name string, off int64) {
 				f.put("a", name, "x")
 				end := time.Now().Add(2*time.Minute).UnixMilli() + 1000*off
-				f.write("a", catalog.Op{Kind: catalog.SetLock, Name: name, Lock: &catalog.Lock{Token: name, Expires: end}})
+				f.writeOp("a", catalog.Op{Kind: catalog.SetLock, Name: name, Lock: &catalog.Lock{Token: name, Expires: end}})
 			}
 			want := func(locks int, status catalog.Status) {
 				f.Helper()
-				f.together()
-				list, err := f.at("b").Locks(f.ctx)
+				f.healAndSync()
+				list, err := f.spaceAt("b").Locks(f.ctx)
 				for _, name := range []string{"before", "meanwhile"} {
-					if got := f.write("b", catalog.Op{Kind: catalog.SetProps, Name: name}); got != status || len(list) != locks || err != nil {
-						f.Errorf("%d s wrong, %s: got %v and %d locks, want %v and %d; %v", wrong, name, got, len(list), status, locks, err)
+					if got := f.writeOp("b", catalog.Op{Kind: catalog.SetProps, Name: name}); got != status || len(list) != locks || err != nil {
+						f.Errorf("%d s wrong, %s: got %v and %d locks, want %v and %d; %v", clockOffset, name, got, len(list), status, locks, err)
 					}
 				}
 			}
 			lock("before", 0)
-			f.c.Box("a").SetClock(wrong)
-			lock("meanwhile", wrong)
+			f.circle.Box("a").SetClockOffset(clockOffset)
+			lock("meanwhile", clockOffset)
 			for i := range 40 { // a comes to lead, too
 				f.put("a", "busy", fmt.Sprint(i))
 			}
 			want(2, catalog.Locked)
-			f.c.Box("a").SetClock(0)
+			f.circle.Box("a").SetClockOffset(0)
 			time.Sleep(time.Minute)
 			want(2, catalog.Locked)
 			time.Sleep(61 * time.Second)
 			want(0, catalog.Done)
-			if len(f.removed("b")) != 1 {
-				f.Errorf("%d s wrong: what was removed minutes ago is gone", wrong)
+			if len(f.trashAt("b")) != 1 {
+				f.Errorf("%d s wrong: what was removed minutes ago is gone", clockOffset)
 			}
 		})
 	}
 }
 
 // A box that is on for a moment every day, and at which nobody writes.
-func TestThirtyDaysPassWithoutWrites(t *testing.T) {
-	withFiles(t, "a", 1, func(f files) {
-		f.rise()
+func TestTrash_ExpiresWithoutWrites(t *testing.T) {
+	withSpaceFixture(t, "a", 1, func(f spaceFixture) {
+		f.upgradeToLevel2()
 		f.put("a", "gone", "x")
-		f.write("a", catalog.Op{Kind: catalog.Remove, Name: "gone"})
+		f.writeOp("a", catalog.Op{Kind: catalog.Remove, Name: "gone"})
 		for day := int64(1); day <= 30; day++ {
-			f.c.Box("a").Stop()
-			f.c.Box("a").SetClock(day * 86400)
-			f.check(f.c.Box("a").Start())
+			f.circle.Box("a").Stop()
+			f.circle.Box("a").SetClockOffset(day * 86400)
+			f.must(f.circle.Box("a").Start())
 			time.Sleep(15 * time.Second)
-			if kept := len(f.removed("a")) == 1; kept != (day < 30) {
-				f.Fatalf("after %d days it is kept: %v", day, kept)
+			if inTrash := len(f.trashAt("a")) == 1; inTrash != (day < 30) {
+				f.Fatalf("after %d days it is kept: %v", day, inTrash)
 			}
 		}
 	})
 }
 
 // Box b holds no copy, and asks a.
-func TestQuestionsAtBothLevels(t *testing.T) {
-	withFiles(t, "a b", 1, func(f files) {
-		f.write("a", mkdir("d"))
-		f.write("a", mkdir("other"))
+func TestLevel_QueriesWorkAtBothLevels(t *testing.T) {
+	withSpaceFixture(t, "a b", 1, func(f spaceFixture) {
+		f.writeOp("a", mkdirOp("d"))
+		f.writeOp("a", mkdirOp("other"))
 		for _, name := range []string{"1.jpg", "2.txt", "Straße.JPG"} {
 			f.put("a", "d/"+name, "four")
 		}
-		if _, err := f.at("b").ListBack(f.ctx, "d", "", 1); !errors.Is(err, raftnode.ErrOldBox) {
+		if _, err := f.spaceAt("b").ListReverse(f.ctx, "d", "", 1); !errors.Is(err, raftnode.ErrOutdatedBox) {
 			f.Errorf("an old box was asked what it does not know: %v", err)
 		}
-		f.check(f.c.Box("a").Reads(f.ctx, 2))
+		f.must(f.circle.Box("a").AnnounceLevel(f.ctx, 2))
 		time.Sleep(time.Second)
 		for level := 1; level <= 2; level++ {
 			for _, box := range []string{"a", "b"} {
-				f.questions(box, level)
+				f.checkQueries(box, level)
 			}
-			f.rise()
+			f.upgradeToLevel2()
 		}
 	})
 }
 
-func (f files) questions(box string, level int) {
-	s := f.at(box)
-	last, err := s.ListBack(f.ctx, "d", "", 2)
+func (f spaceFixture) checkQueries(box string, level int) {
+	s := f.spaceAt(box)
+	last, err := s.ListReverse(f.ctx, "d", "", 2)
 	if err != nil || len(last) != 2 || last[1].Name != "2.txt" {
 		f.Errorf("%s at level %d, from the end: %v, %v", box, level, last, err)
 	}
-	if found, more, err := s.Find(f.ctx, "", catalog.Query{Endings: []string{".jpg"}}, 5); len(found) != 2 || more || err != nil {
+	if found, more, err := s.Find(f.ctx, "", catalog.Query{Extensions: []string{".jpg"}}, 5); len(found) != 2 || more || err != nil {
 		f.Errorf("%s at level %d, photos: %v, %v, %v", box, level, found, more, err)
 	}
 	for name, taken := range map[string]bool{"Straße.JPG": true, "straße.jpg": true, "STRASSE.jpg": level == 2, "3": false} {
-		if e, err := s.Named(f.ctx, "d", name); e != nil != taken || err != nil {
+		if e, err := s.LookupName(f.ctx, "d", name); e != nil != taken || err != nil {
 			f.Errorf("%s at level %d, %s: %v, %v", box, level, name, e, err)
 		}
 	}
@@ -332,26 +334,26 @@ func (f files) questions(box string, level int) {
 		f.put(box, "d/2.txt", text)
 		after, err2 := s.List(f.ctx, "", "", 2)
 		size, err3 := s.Size(f.ctx, "")
-		f.check(errors.Join(err, err2, err3))
+		f.must(errors.Join(err, err2, err3))
 		if before[0].Digest == after[0].Digest || level == 2 && before[1].Digest != after[1].Digest || size != int64(8+len(text)) {
 			f.Errorf("%s at level %d: %d bytes, %v became %v", box, level, size, before, after)
 		}
 	}
 }
 
-func TestAFolderOfLevel1ChangesWithWhatWaitsHere(t *testing.T) {
-	withFiles(t, "a b", 2, func(f files) {
+func TestLevel_OldDigestCoversUncommittedWrites(t *testing.T) {
+	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
 		digest := func(box string) catalog.Digest {
-			e, err := f.at(box).Stat(f.ctx, "")
-			f.check(err)
+			e, err := f.spaceAt(box).Stat(f.ctx, "")
+			f.must(err)
 			return e.Digest
 		}
-		f.together()
+		f.healAndSync()
 		both := digest("a")
 		if both != digest("b") || both == (catalog.Digest{}) {
 			f.Errorf("one state: %v at a, %v at b", both, digest("b"))
 		}
-		f.cutOff("a")
+		f.isolate("a")
 		f.put("a", "f", "1")
 		f.put("b", "f", "2")
 		if a, b := digest("a"), digest("b"); a == both || b == both || a == b {
@@ -361,83 +363,83 @@ func TestAFolderOfLevel1ChangesWithWhatWaitsHere(t *testing.T) {
 }
 
 // c was off for days, has caught up, and is cut off.
-func TestTheLaterRecordCountsAfterAPause(t *testing.T) {
-	withFiles(t, "a b c", 3, func(f files) {
+func TestRecord_LaterWriteWinsAfterDowntime(t *testing.T) {
+	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		record := func(box, text string) {
-			op, err := f.c.Box(box).PutOp(f.ctx, f.space, "r", []byte(text))
-			f.check(err)
-			op.Record = true
-			f.write(box, op)
+			op, err := f.circle.Box(box).PreparePut(f.ctx, f.space, "r", []byte(text))
+			f.must(err)
+			op.LastWriterWins = true
+			f.writeOp(box, op)
 		}
-		f.rise()
-		f.together()
-		for _, b := range f.c.All() {
+		f.upgradeToLevel2()
+		f.healAndSync()
+		for _, b := range f.circle.AllBoxes() {
 			b.Stop()
 		}
 		for _, day := range []int64{1, 2} {
 			for _, n := range []string{"a", "b"} {
-				f.c.Box(n).SetClock(day * 86400)
-				f.check(f.c.Box(n).Start())
+				f.circle.Box(n).SetClockOffset(day * 86400)
+				f.must(f.circle.Box(n).Start())
 			}
 			time.Sleep(30 * time.Second)
 			record("a", "first")
 			time.Sleep(30 * time.Second)
 			if day == 1 {
-				f.c.Box("a").Stop()
-				f.c.Box("b").Stop()
+				f.circle.Box("a").Stop()
+				f.circle.Box("b").Stop()
 			}
 		}
 		time.Sleep(3 * time.Minute)
-		f.c.Box("c").SetClock(2 * 86400)
-		f.check(f.c.Box("c").Start())
-		f.together()
-		f.cutOff("c")
+		f.circle.Box("c").SetClockOffset(2 * 86400)
+		f.must(f.circle.Box("c").Start())
+		f.healAndSync()
+		f.isolate("c")
 		record("a", "earlier")
 		time.Sleep(time.Minute)
 		record("c", "later")
-		f.together()
-		f.wantTexts("a", "later")
+		f.healAndSync()
+		f.checkContents("a", "later")
 	})
 }
 
 // Whether it hears of the switch before or after its write is refused.
-func TestAPromiseOfABoxWithoutReplicaThatMissedTheSwitch(t *testing.T) {
+func TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade(t *testing.T) {
 	for i := range 12 {
-		withFiles(t, "a b c", 1, func(f files) {
+		withSpaceFixture(t, "a b c", 1, func(f spaceFixture) {
 			f.put("c", "f", "first")
-			f.check(f.c.Box("c").Reads(f.ctx, 2))
-			op := f.ifMatch("c", "f", "yes")
-			f.cutOff("c")
-			if got := f.write("c", op); got != catalog.Done {
+			f.must(f.circle.Box("c").AnnounceLevel(f.ctx, 2))
+			op := f.conditionalPutOp("c", "f", "yes")
+			f.isolate("c")
+			if got := f.writeOp("c", op); got != catalog.Done {
 				f.Fatal(got)
 			}
-			f.check(errors.Join(f.c.Box("a").Reads(f.ctx, 2), f.c.Box("b").Reads(f.ctx, 2)))
-			until(f.T, f.ctx, "the switch", func() bool { return f.level("a") == 2 })
+			f.must(errors.Join(f.circle.Box("a").AnnounceLevel(f.ctx, 2), f.circle.Box("b").AnnounceLevel(f.ctx, 2)))
+			waitUntil(f.T, f.ctx, "the switch", func() bool { return f.levelAt("a") == 2 })
 			f.put("a", "f", "rival")
 			time.Sleep(time.Duration(i) * 1700 * time.Millisecond)
-			f.together()
-			f.wantTexts("a", "rival", "yes")
+			f.healAndSync()
+			f.checkContents("a", "rival", "yes")
 		})
 	}
 }
 
 // A journal forgets lazily. What it had must not come back after a power cut once its bytes have been cleared away.
-func TestNoWriteComesBackWithoutItsBytes(t *testing.T) {
-	withFiles(t, "a b", 2, func(f files) {
-		a := f.c.Box("a")
-		a.SetRoom(1 << 30)
-		f.rise()
+func TestJournal_NoReplayAfterChunksArePurged(t *testing.T) {
+	withSpaceFixture(t, "a b", 2, func(f spaceFixture) {
+		a := f.circle.Box("a")
+		a.SetFreeSpace(1 << 30)
+		f.upgradeToLevel2()
 		for n := range 6 { // a cut leaves any part of what was not synced
-			f.cutOff("a")
-			f.put("a", "junk", textOf(n, true))
-			f.together()
-			f.write("a", catalog.Op{Kind: catalog.Remove, Name: "junk"})
-			f.write("a", catalog.Op{Kind: catalog.Purge, Purge: []catalog.Mark{f.removed("a")[0].Mark()}})
-			until(f.T, f.ctx, "it is cleared", func() bool { return a.Chunks.SizeOf(chunk.Sum([]byte(textOf(n, true)))) == 0 })
+			f.isolate("a")
+			f.put("a", "junk", contentForOp(n, true))
+			f.healAndSync()
+			f.writeOp("a", catalog.Op{Kind: catalog.Remove, Name: "junk"})
+			f.writeOp("a", catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{f.trashAt("a")[0].Ref()}})
+			waitUntil(f.T, f.ctx, "it is cleared", func() bool { return a.Chunks.SizeOf(chunk.Sum([]byte(contentForOp(n, true)))) == 0 })
 			a.CutPower()
-			f.cutOff("a")
-			f.check(a.Start())
-			if got := shardAt(f.T, f.ctx, a, f.space).Pending; got > 0 {
+			f.isolate("a")
+			f.must(a.Start())
+			if got := shardStatusAt(f.T, f.ctx, a, f.space).PendingWrites; got > 0 {
 				f.Fatalf("%d writes have come back", got)
 			}
 		}
@@ -445,19 +447,19 @@ func TestNoWriteComesBackWithoutItsBytes(t *testing.T) {
 }
 
 // A space counts a box that was given up for a while longer. An old one would stop at what is written meanwhile.
-func TestABoxThatIsOutIsSentNothingMore(t *testing.T) {
-	withFiles(t, "a b c", 3, func(f files) {
+func TestRemovedBox_ReceivesNoMoreEntries(t *testing.T) {
+	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
 		for range 5 { // so that a leads
 			f.put("a", "before", "x")
 		}
-		f.check(errors.Join(f.c.Box("a").Reads(f.ctx, 2), f.c.Box("b").Reads(f.ctx, 2)))
-		f.together()
-		before, _, err := f.c.Box("c").Node.StateHash(f.space)
-		f.check(errors.Join(err, f.c.Gone(f.ctx, "c", "")))
+		f.must(errors.Join(f.circle.Box("a").AnnounceLevel(f.ctx, 2), f.circle.Box("b").AnnounceLevel(f.ctx, 2)))
+		f.healAndSync()
+		before, _, err := f.circle.Box("c").Node.StateHash(f.space)
+		f.must(errors.Join(err, f.circle.DeclareLost(f.ctx, "c", "")))
 		time.Sleep(time.Millisecond)
 		f.put("a", "after", "x")
 		time.Sleep(10 * time.Millisecond)
-		if after, _, err := f.c.Box("c").Node.StateHash(f.space); after != before {
+		if after, _, err := f.circle.Box("c").Node.StateHash(f.space); after != before {
 			f.Errorf("it went from entry %d to %d, %v", before, after, err)
 		}
 	})

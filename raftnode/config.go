@@ -17,47 +17,47 @@ import (
 
 // Config says what a Node stands on. All fields but the last group are needed.
 type Config struct {
-	Box    ident.BoxID
-	Dir    string // state directory; shards/ and journal/ below it are the Node's
-	Log    *raftlog.Log
-	Chunks *chunk.Store
-	Net    transport.Network
-	Logger *slog.Logger
+	Box     ident.BoxID
+	Dir     string // state directory; shards/ and journal/ below it are the Node's
+	RaftLog *raftlog.Log
+	Chunks  *chunk.Store
+	Net     transport.Network
+	Logger  *slog.Logger
 
-	FS    vfs.FS        // where the journals are; nil: the operating system's
-	Known []ident.BoxID // boxes to ask when the directory here is damaged
-	// Remains is what the box has of a circle, by recovery.RemainsIn and by all else that its caller knows.
-	Remains recovery.Remains
-	// Salvaged reads what can be read of a raft log that was damaged and set aside; see raftlog.Salvage. nil: nothing.
-	Salvaged     func() (raftlog.Entries, error)
-	Now          func() time.Time // with a monotonic reading, by which catalogs age; nil: time.Now
-	Tick         time.Duration    // raft's tick; 0: 250 ms
-	PromoteAfter time.Duration    // unbroken contact before one voter becomes two; 0: 10 minutes
-	KeepEntries  uint64           // entries kept behind the durable state for boxes that lag; 0: 512
-	CutEntries   uint64           // a shard's log is cut when so many more stand in it; 0: 2048
-	ScrubEvery   time.Duration    // everything is read again so often; 0: 30 days
-	SweepEvery   time.Duration    // garbage is looked for so often; 0: 6 hours
-	GarbageAfter time.Duration    // running time for which nothing must need a chunk; 0: 7 days
-	EndedFor     time.Duration    // running time after which an ended space is removed for good; 0: 30 days
-	KeepersPart  int64            // one byte in so many of the disk is its keeper's alone; 0: none
-	NoticeHour   time.Duration    // running time that counts as an hour of a refusal's notice; 0: an hour
-	SieveFrom    int64            // names that a search reads before its space gets a file of them; 0: 30,000
+	FS            vfs.FS        // where the journals are; nil: the operating system's
+	FallbackPeers []ident.BoxID // boxes to ask when the directory here is damaged
+	// CircleRemains is what the box has of a circle, by recovery.InspectStateDir and by all else that its caller knows.
+	CircleRemains recovery.DiskState
+	// SalvageLog reads what can be read of a raft log that was damaged and set aside; see raftlog.Salvage. nil: nothing.
+	SalvageLog           func() (raftlog.EntriesByShard, error)
+	Now                  func() time.Time // with a monotonic reading, by which catalogs age; nil: time.Now
+	TickInterval         time.Duration    // raft's tick; 0: 250 ms
+	SecondVoterDelay     time.Duration    // unbroken contact before one voter becomes two; 0: 10 minutes
+	RetainedLogEntries   uint64           // entries kept behind the durable state for boxes that lag; 0: 512
+	CompactionThreshold  uint64           // a shard's log is cut when so many more stand in it; 0: 2048
+	ScrubInterval        time.Duration    // everything is read again so often; 0: 30 days
+	GCInterval           time.Duration    // garbage is looked for so often; 0: 6 hours
+	GCGracePeriod        time.Duration    // running time for which nothing must need a chunk; 0: 7 days
+	EndedSpaceRetention  time.Duration    // running time after which an ended space is removed for good; 0: 30 days
+	KeeperReserveDivisor int64            // one byte in so many of the disk is its keeper's alone; 0: none
+	NoticeHourLength     time.Duration    // running time that counts as an hour of a refusal's notice; 0: an hour
+	NameIndexThreshold   int64            // names that a search reads before its space gets a file of them; 0: 30,000
 }
 
 // What stands for the zero values of Config.
 const (
-	DefaultTick         = 250 * time.Millisecond
-	DefaultPromoteAfter = 10 * time.Minute
-	DefaultKeepEntries  = 512
-	DefaultCutEntries   = 2048
-	DefaultEndedFor     = 30 * 24 * time.Hour
+	DefaultTickInterval        = 250 * time.Millisecond
+	DefaultSecondVoterDelay    = 10 * time.Minute
+	DefaultRetainedLogEntries  = 512
+	DefaultCompactionThreshold = 2048
+	DefaultEndedSpaceRetention = 30 * 24 * time.Hour
 )
 
 func (c *Config) validate() error {
 	if c.Box.PublicKey() == nil {
-		return fmt.Errorf("box %q: %w", c.Box, ident.ErrBadBoxID)
+		return fmt.Errorf("box %q: %w", c.Box, ident.ErrInvalidBoxID)
 	}
-	if c.Dir == "" || c.Log == nil || c.Chunks == nil || c.Net == nil || c.Logger == nil {
+	if c.Dir == "" || c.RaftLog == nil || c.Chunks == nil || c.Net == nil || c.Logger == nil {
 		return errors.New("raftnode: incomplete config")
 	}
 	if c.FS == nil {
@@ -66,16 +66,16 @@ func (c *Config) validate() error {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.Tick == 0 {
-		c.Tick = DefaultTick
+	if c.TickInterval == 0 {
+		c.TickInterval = DefaultTickInterval
 	}
-	if c.PromoteAfter == 0 {
-		c.PromoteAfter = DefaultPromoteAfter
+	if c.SecondVoterDelay == 0 {
+		c.SecondVoterDelay = DefaultSecondVoterDelay
 	}
-	c.KeepEntries = cmp.Or(c.KeepEntries, DefaultKeepEntries)
-	c.EndedFor = cmp.Or(c.EndedFor, DefaultEndedFor)
-	c.SieveFrom = cmp.Or(c.SieveFrom, 30_000)
-	c.NoticeHour = cmp.Or(c.NoticeHour, time.Hour)
-	c.CutEntries = cmp.Or(c.CutEntries, DefaultCutEntries)
+	c.RetainedLogEntries = cmp.Or(c.RetainedLogEntries, DefaultRetainedLogEntries)
+	c.EndedSpaceRetention = cmp.Or(c.EndedSpaceRetention, DefaultEndedSpaceRetention)
+	c.NameIndexThreshold = cmp.Or(c.NameIndexThreshold, 30_000)
+	c.NoticeHourLength = cmp.Or(c.NoticeHourLength, time.Hour)
+	c.CompactionThreshold = cmp.Or(c.CompactionThreshold, DefaultCompactionThreshold)
 	return nil
 }

@@ -13,12 +13,12 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// contents says which chunks the content of a file has, whether they are here, and brings them.
-type contents struct {
-	*base
+// contentStore says which chunks the content of a file has, whether they are here, and brings them.
+type contentStore struct {
+	*nodeCore
 }
 
-func (cs *contents) hasAll(hs []chunk.Hash) bool {
+func (cs *contentStore) hasAllChunks(hs []chunk.Hash) bool {
 	for _, h := range hs {
 		if !cs.cfg.Chunks.Has(h) {
 			return false
@@ -27,16 +27,16 @@ func (cs *contents) hasAll(hs []chunk.Hash) bool {
 	return true
 }
 
-// hasBytes reports whether a content is here.
-func (cs *contents) hasBytes(c *manifest.Content) bool {
+// hasContent reports whether a content is here.
+func (cs *contentStore) hasContent(c *manifest.Content) bool {
 	var hs []chunk.Hash
-	err := cs.walk(cs.lifetime, c, func(h chunk.Hash) { hs = append(hs, h) })
-	return err == nil && cs.hasAll(hs)
+	err := cs.walkChunks(cs.lifetime, c, func(h chunk.Hash) { hs = append(hs, h) })
+	return err == nil && cs.hasAllChunks(hs)
 }
 
-// isHere reports whether all chunks of a content are here.
-func (cs *contents) isHere(ctx context.Context, c manifest.Content) bool {
-	for h, err := range manifest.Walk(ctx, c, cs.getLocal) {
+// isFullyLocal reports whether all chunks of a content are here.
+func (cs *contentStore) isFullyLocal(ctx context.Context, c manifest.Content) bool {
+	for h, err := range manifest.Walk(ctx, c, cs.getLocalChunk) {
 		if err != nil || !cs.cfg.Chunks.Has(h) {
 			return false
 		}
@@ -44,52 +44,52 @@ func (cs *contents) isHere(ctx context.Context, c manifest.Content) bool {
 	return true
 }
 
-// lacksRoomFor reports whether a content is not here, and no more of it fits.
-func (cs *contents) lacksRoomFor(space ident.ShardID, c manifest.Content) bool {
-	return cs.rations.left(space).Lacks(min(c.Size, chunk.Size)) > 0 && !(cs.hasAll(c.Chunks) && cs.hasBytes(&c))
+// lacksFreeSpaceFor reports whether a content is not here, and no more of it fits.
+func (cs *contentStore) lacksFreeSpaceFor(space ident.ShardID, c manifest.Content) bool {
+	return cs.quotas.remaining(space).Shortfall(min(c.Size, chunk.MaxSize)) > 0 && !(cs.hasAllChunks(c.Chunks) && cs.hasContent(&c))
 }
 
-// getLocal reads a chunk of this box.
-func (cs *contents) getLocal(_ context.Context, h chunk.Hash) ([]byte, error) {
+// getLocalChunk reads a chunk of this box.
+func (cs *contentStore) getLocalChunk(_ context.Context, h chunk.Hash) ([]byte, error) {
 	return cs.cfg.Chunks.Get(h)
 }
 
-// listing reads a chunk that lists others. A full disk may have had no room for it: then another box has it.
-func (cs *contents) listing(ctx context.Context, h chunk.Hash) ([]byte, error) {
+// getIndexChunk reads a chunk that lists others. A full disk may have had no room for it: then another box has it.
+func (cs *contentStore) getIndexChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	b, err := cs.cfg.Chunks.Get(h)
 	if !errors.Is(err, chunk.ErrMissing) {
 		return b, err
 	}
-	return cs.exchange.Get(ctx, slices.DeleteFunc(cs.peers.Others(), func(box ident.BoxID) bool { return !cs.circle.canAsk(box) }), h)
+	return cs.chunkSync.Get(ctx, slices.DeleteFunc(cs.peers.OtherMembers(), func(box ident.BoxID) bool { return !cs.circle.canCallLevel2(box) }), h)
 }
 
-// walk tells each chunk of a content.
-func (cs *contents) walk(ctx context.Context, c *manifest.Content, tell func(chunk.Hash)) error {
+// walkChunks tells each chunk of a content.
+func (cs *contentStore) walkChunks(ctx context.Context, c *manifest.Content, visit func(chunk.Hash)) error {
 	if c == nil || len(c.Chunks) == 0 {
 		return nil
 	}
-	for h, err := range manifest.Walk(ctx, *c, cs.listing) {
+	for h, err := range manifest.Walk(ctx, *c, cs.getIndexChunk) {
 		if err != nil {
 			return err
 		}
-		tell(h)
+		visit(h)
 	}
 	return ctx.Err()
 }
 
-func (cs *contents) walkState(ctx context.Context, state *kv.Store, tell func(chunk.Hash)) error {
-	var listed []manifest.Content // walked later: a look at the state should be short
+func (cs *contentStore) walkStateChunks(ctx context.Context, state *kv.Store, visit func(chunk.Hash)) error {
+	var indexed []manifest.Content // walked later: a look at the state should be short
 	err := state.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).Contents() {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
 			if c.Depth > 0 {
-				listed = append(listed, c)
+				indexed = append(indexed, c)
 				continue
 			}
 			for _, h := range c.Chunks {
-				tell(h)
+				visit(h)
 			}
 		}
 		return nil
@@ -97,19 +97,19 @@ func (cs *contents) walkState(ctx context.Context, state *kv.Store, tell func(ch
 	if err != nil {
 		return err
 	}
-	for _, c := range listed {
-		if err := cs.walk(ctx, &c, tell); err != nil {
+	for _, c := range indexed {
+		if err := cs.walkChunks(ctx, &c, visit); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// bring fetches the chunks of a space that are not here.
-func (cs *contents) bring(ctx context.Context, space ident.ShardID, from []ident.BoxID, hs []chunk.Hash) error {
+// fetchMissing fetches the chunks of a space that are not here.
+func (cs *contentStore) fetchMissing(ctx context.Context, space ident.ShardID, from []ident.BoxID, hs []chunk.Hash) error {
 	missing := slices.DeleteFunc(slices.Clone(hs), cs.cfg.Chunks.Has)
 	if len(missing) == 0 {
 		return nil
 	}
-	return cs.exchange.Fetch(chunksync.For(ctx, space), from, missing, func(chunk.Hash) {})
+	return cs.chunkSync.Fetch(chunksync.WithSpace(ctx, space), from, missing, func(chunk.Hash) {})
 }

@@ -17,53 +17,53 @@ import (
 	"redhen/raftnode/network/watermark"
 )
 
-func TestFramesComeBackAndAreBounded(t *testing.T) {
+func TestFrame_RoundTripAndLimits(t *testing.T) {
 	f := frame{
-		Raft:  []raftMessage{{7, []byte("m")}},
-		Sleep: []sleep{{7, 2, 1, 3, 4}},
-		Beat:  &beat{Boot: 1, Digest: 2, Sent: 3},
-		Wake:  []wakeCall{{7}},
-		Lost:  []lostPart{{7, 2}},
-		Ask:   []askComplete{{7, 2, true, stateSum{9, 1}}},
-		Tell:  []tellComplete{{7, 2, 8, 9, true, stateSum{9, 2}}},
-		Count: []askCounted{{7, 2, 9, true}},
-		Gone:  []tellGone{{7, 2}},
+		Raft:              []raftMessage{{7, []byte("m")}},
+		Sleep:             []sleepMessage{{7, 2, 1, 3, 4}},
+		Heartbeat:         &heartbeat{BootID: 1, SleepDigest: 2, SentAt: 3},
+		Wake:              []wakeRequest{{7}},
+		SnapshotFailures:  []snapshotFailure{{7, 2}},
+		ProgressRequests:  []progressRequest{{7, 2, true, stateChecksum{9, 1}}},
+		ProgressReports:   []progressReport{{7, 2, 8, 9, true, stateChecksum{9, 2}}},
+		MembershipQueries: []membershipQuery{{7, 2, 9, true}},
+		RemovalNotices:    []removalNotice{{7, 2}},
 	}
 	b := encodeFrame(&f)
 	back, err := decodeFrame(b)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(encodeFrame(&back), b) || back.empty() {
+	if !bytes.Equal(encodeFrame(&back), b) || back.isEmpty() {
 		t.Errorf("got %+v, want %+v", back, f)
 	}
-	if !(frame{}).empty() {
+	if !(frame{}).isEmpty() {
 		t.Error("nothing is something")
 	}
-	if _, err := decodeFrame(make([]byte, maxFrame+1)); !errors.Is(err, wire.ErrTooLarge) {
+	if _, err := decodeFrame(make([]byte, maxFrameBytes+1)); !errors.Is(err, wire.ErrTooLarge) {
 		t.Errorf("a frame over the limit: %v", err)
 	}
-	many := frame{Wake: make([]wakeCall, maxFrameMessages+1)}
+	many := frame{Wake: make([]wakeRequest, maxFrameMessages+1)}
 	if _, err := decodeFrame(encodeFrame(&many)); !errors.Is(err, wire.ErrTooLarge) {
 		t.Errorf("a frame with too many parts: %v", err)
 	}
 }
 
 func FuzzDecodeFrame(f *testing.F) {
-	f.Add(encodeFrame(&frame{Beat: &beat{Boot: 1}}))
-	f.Add(encodeFrame(&frame{Raft: []raftMessage{{1, []byte{8, 1}}}, Gone: []tellGone{{1, 1}}}))
-	f.Add(encodeFrame(&frame{Beat: &beat{Tally: &watermark.News{Seq: 1, All: true, Rows: []watermark.Row{{Bytes: 1}}, Yours: []watermark.Count{{Shard: 2}}}}}))
+	f.Add(encodeFrame(&frame{Heartbeat: &heartbeat{BootID: 1}}))
+	f.Add(encodeFrame(&frame{Raft: []raftMessage{{1, []byte{8, 1}}}, RemovalNotices: []removalNotice{{1, 1}}}))
+	f.Add(encodeFrame(&frame{Heartbeat: &heartbeat{Watermarks: &watermark.Update{Seq: 1, IsFullSync: true, Reports: []watermark.ReplicaReport{{Bytes: 1}}, ReceiverWatermarks: []watermark.Watermark{{Shard: 2}}}}}))
 	f.Add([]byte{0xff})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fr, err := decodeFrame(b)
 		if err != nil {
 			return
 		}
-		if fr.longest() > maxFrameMessages {
+		if fr.maxListLen() > maxFrameMessages {
 			t.Fatal("over the limit")
 		}
-		if fr.Beat != nil {
-			watermark.New(0).Hear("box", fr.Beat.Boot, true, fr.Beat.Tally) // must not panic
+		if fr.Heartbeat != nil {
+			watermark.New(0).HandleHeartbeat("box", fr.Heartbeat.BootID, true, fr.Heartbeat.Watermarks) // must not panic
 		}
 		for _, m := range fr.Raft {
 			_, _ = decodeRaft(m.Message) // must not panic
@@ -75,8 +75,8 @@ func FuzzDecodeFrame(f *testing.F) {
 	})
 }
 
-// keyOf gives the ID of a box that exists.
-func keyOf(t *testing.T, n byte) ident.BoxID {
+// boxIDFromSeed gives the ID of a box that exists.
+func boxIDFromSeed(t *testing.T, n byte) ident.BoxID {
 	t.Helper()
 	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{n}, 32))
 	if err != nil {
@@ -85,51 +85,51 @@ func keyOf(t *testing.T, n byte) ident.BoxID {
 	return k.BoxID()
 }
 
-// TestABoxBringsOnlyItsOwn guards that no member can stop a shard everywhere, or
+// TestForwardedProposal_IsValidated guards that no member can stop a shard everywhere, or
 // write in the name of another.
-func TestABoxBringsOnlyItsOwn(t *testing.T) {
-	me, other := keyOf(t, 1), keyOf(t, 2)
-	w := catalog.Write{ID: catalog.WriteID{Box: me, Inc: 1, Seq: 1}, Op: catalog.Op{Kind: catalog.Mkdir, Name: "d"}}
+func TestForwardedProposal_IsValidated(t *testing.T) {
+	me, other := boxIDFromSeed(t, 1), boxIDFromSeed(t, 2)
+	w := catalog.Write{ID: catalog.WriteID{Box: me, Incarnation: 1, Seq: 1}, Op: catalog.Op{Kind: catalog.Mkdir, Name: "d"}}
 	wb, err := catalog.EncodeWrite(w)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := circlestate.Command{ID: [16]byte{1}, By: me, Diary: &circlestate.Entry{What: "box-admitted"}}
+	c := circlestate.Command{ID: [16]byte{1}, Proposer: me, LogEvent: &circlestate.Event{Type: "box-admitted"}}
 	cb, err := circlestate.EncodeCommand(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	write := settleCall{Shard: 9, Key: entry.WriteKey(w.ID), Entry: entry.Entry{Kind: entry.Write, Body: wb}}
-	command := settleCall{Shard: ident.CircleShard, Key: entry.CommandKey(c.ID), Entry: entry.Entry{Kind: entry.Command, Body: cb}}
-	swap := func(call settleCall, f func(*settleCall)) settleCall {
+	write := proposeRequest{Shard: 9, Key: entry.WriteKey(w.ID), Entry: entry.Entry{Kind: entry.KindWrite, Body: wb}}
+	command := proposeRequest{Shard: ident.CircleShard, Key: entry.CommandKey(c.ID), Entry: entry.Entry{Kind: entry.KindCommand, Body: cb}}
+	modified := func(call proposeRequest, f func(*proposeRequest)) proposeRequest {
 		f(&call)
 		return call
 	}
 	tests := []struct {
 		name string
 		from ident.BoxID
-		call settleCall
+		call proposeRequest
 		ok   bool
 	}{
 		{"own write", me, write, true},
 		{"own command", me, command, true},
 		{"write of another, from a branch", other, write, true},
 		{"command of another", other, command, false},
-		{"write to the circle", me, swap(write, func(c *settleCall) { c.Shard = ident.CircleShard }), false},
-		{"command to a space", me, swap(command, func(c *settleCall) { c.Shard = 9 }), false},
-		{"unknown kind", me, swap(write, func(c *settleCall) { c.Entry.Kind = 3 }), false},
-		{"wrong key", me, swap(write, func(c *settleCall) { c.Key = "x" }), false},
-		{"garbage", me, swap(write, func(c *settleCall) { c.Entry.Body = []byte{1, 2} }), false},
-		{"too many holders", me, swap(write, func(c *settleCall) { c.Entry.Holders = make([]ident.ReplicaID, confstate.Max+1) }), false},
+		{"write to the circle", me, modified(write, func(c *proposeRequest) { c.Shard = ident.CircleShard }), false},
+		{"command to a space", me, modified(command, func(c *proposeRequest) { c.Shard = 9 }), false},
+		{"unknown kind", me, modified(write, func(c *proposeRequest) { c.Entry.Kind = 3 }), false},
+		{"wrong key", me, modified(write, func(c *proposeRequest) { c.Key = "x" }), false},
+		{"garbage", me, modified(write, func(c *proposeRequest) { c.Entry.Body = []byte{1, 2} }), false},
+		{"too many holders", me, modified(write, func(c *proposeRequest) { c.Entry.ChunkHolders = make([]ident.ReplicaID, confstate.MaxReplicas+1) }), false},
 	}
 	for _, tt := range tests {
-		if err := mayBring(tt.from, tt.call); (err == nil) != tt.ok {
+		if err := validateProposal(tt.from, tt.call); (err == nil) != tt.ok {
 			t.Errorf("%s: %v, want it taken: %v", tt.name, err, tt.ok)
 		}
 	}
 }
 
-func TestRaftMessagesDecode(t *testing.T) {
+func TestRaftMessage_Decode(t *testing.T) {
 	b, err := proto.Marshal(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: proto.Uint64(1), To: proto.Uint64(2)})
 	if err != nil {
 		t.Fatal(err)

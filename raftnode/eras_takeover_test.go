@@ -15,10 +15,10 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// era is how often a shard went on without a majority, by the directory at a box.
-func era(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) (n uint64) {
+// eraAt is how often a shard went on without a majority, by the directory at a box.
+func eraAt(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) (n uint64) {
 	t.Helper()
-	if err := b.Node.Directory(func(v circlestate.View) error {
+	if err := b.Node.ViewCircleState(func(v circlestate.View) error {
 		p, _ := v.Placement(shard)
 		n = p.Era
 		return nil
@@ -28,8 +28,8 @@ func era(t *testing.T, b *raftnodetest.Box, shard ident.ShardID) (n uint64) {
 	return n
 }
 
-func TestATakeoverIsRefused(t *testing.T) {
-	inThree(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+func TestTakeover_RefusedWhileQuorumRemains(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		a, b, d := c.Box("a"), c.Box("b"), c.Box("c")
 		refused := func(at *raftnodetest.Box, want error, lost ...ident.BoxID) {
 			t.Helper()
@@ -37,28 +37,28 @@ func TestATakeoverIsRefused(t *testing.T) {
 				t.Errorf("got %v, want %v", err, want)
 			}
 		}
-		refused(a, raftnode.ErrNotLost, b.Key.BoxID(), d.Key.BoxID()) // both can be heard
+		refused(a, raftnode.ErrBoxStillOnline, b.Key.BoxID(), d.Key.BoxID()) // both can be heard
 		b.Crash()
 		time.Sleep(10 * time.Second)
-		refused(a, raftnode.ErrEnoughLeft, b.Key.BoxID()) // the other two decide
+		refused(a, raftnode.ErrQuorumRemains, b.Key.BoxID()) // the other two decide
 		d.Crash()
 		time.Sleep(10 * time.Second)
-		var away *raftnode.SurvivorError
-		if err := a.TakeOver(ctx, b.Key.BoxID()); !errors.Is(err, raftnode.ErrEnoughLeft) {
+		var survivorErr *raftnode.SurvivorError
+		if err := a.TakeOver(ctx, b.Key.BoxID()); !errors.Is(err, raftnode.ErrQuorumRemains) {
 			t.Errorf("one of two that are away is given up: %v", err)
 		}
 		mustPut(t, ctx, a, space, "x", []byte("kept here"))
-		if era(t, a, ident.CircleShard) != 0 || era(t, a, space) != 0 {
+		if eraAt(t, a, ident.CircleShard) != 0 || eraAt(t, a, space) != 0 {
 			t.Error("something has begun")
 		}
 		if err := d.Start(); err != nil {
 			t.Fatal(err)
 		}
-		until(t, ctx, "two of three decide", func() bool {
-			ok, err := c.Settled(ctx, space)
+		waitUntil(t, ctx, "two of three decide", func() bool {
+			ok, err := c.AllWritesResolved(ctx, space)
 			return ok && err == nil
 		})
-		if errors.As(a.TakeOver(ctx, b.Key.BoxID()), &away) {
+		if errors.As(a.TakeOver(ctx, b.Key.BoxID()), &survivorErr) {
 			t.Error("not asked: enough are left")
 		}
 	})
@@ -66,9 +66,9 @@ func TestATakeoverIsRefused(t *testing.T) {
 
 // Of several houses that are left, one that has more begins, and all that are left
 // must be in reach.
-func TestATakeoverAsksThoseThatAreLeft(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitAllVote(t, ctx, c.All(), ident.CircleShard)
+func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
 		a, b := c.Box("a"), c.Box("b")
 		var lost []ident.BoxID
 		for _, name := range []string{"c", "d", "e"} {
@@ -77,29 +77,29 @@ func TestATakeoverAsksThoseThatAreLeft(t *testing.T) {
 		// a hears nothing of what the others decide.
 		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second)
-		if _, err := b.NewSpace(ctx, "made-without-a"); err != nil {
+		if _, err := b.CreateSpace(ctx, "made-without-a"); err != nil {
 			t.Fatal(err)
 		}
 		for _, name := range []string{"c", "d", "e"} {
-			if err := c.Box(name).Burn(); err != nil {
+			if err := c.Box(name).Destroy(); err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(10 * time.Second)
 		var other *raftnode.SurvivorError
-		if err := b.TakeOver(ctx, lost...); !errors.As(err, &other) || other.Ahead || other.Box != a.Key.BoxID() {
+		if err := b.TakeOver(ctx, lost...); !errors.As(err, &other) || other.IsAhead || other.Box != a.Key.BoxID() {
 			t.Errorf("a is not in reach: %v", err)
 		}
 		c.Mesh.Heal()
 		time.Sleep(5 * time.Second)
-		if err := a.TakeOver(ctx, lost...); !errors.As(err, &other) || !other.Ahead || other.Box != b.Key.BoxID() {
+		if err := a.TakeOver(ctx, lost...); !errors.As(err, &other) || !other.IsAhead || other.Box != b.Key.BoxID() {
 			t.Errorf("b has more: %v", err)
 		}
 		if err := b.TakeOver(ctx, lost...); err != nil {
 			t.Fatal(err)
 		}
-		until(t, ctx, "b decides", func() bool { return shardAt(t, ctx, b, ident.CircleShard).Leads })
-		if err := b.Node.Directory(func(v circlestate.View) error {
+		waitUntil(t, ctx, "b decides", func() bool { return shardStatusAt(t, ctx, b, ident.CircleShard).IsLeader })
+		if err := b.Node.ViewCircleState(func(v circlestate.View) error {
 			if _, ok := v.SpaceByName("made-without-a"); !ok {
 				t.Error("what was decided is lost")
 			}
@@ -112,21 +112,21 @@ func TestATakeoverAsksThoseThatAreLeft(t *testing.T) {
 
 // The power goes in the middle of a takeover, after any of its steps: the box goes on
 // with it when it starts again.
-func TestATakeoverOutlivesAPowerCut(t *testing.T) {
-	for steps, all := 0, 1; steps <= all; steps++ {
+func TestTakeover_ResumesAfterPowerCut(t *testing.T) {
+	for steps, totalSteps := 0, 1; steps <= totalSteps; steps++ {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {
-			inCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-				waitVoters(t, ctx, c, ident.CircleShard, 2)
+			withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+				waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 				a, b := c.Box("a"), c.Box("b")
-				space := newSpace(t, ctx, c, 2)
-				mustPut(t, ctx, b, space, "x", pattern(100_000))
-				if err := b.Burn(); err != nil {
+				space := createSpace(t, ctx, c, 2)
+				mustPut(t, ctx, b, space, "x", patternBytes(100_000))
+				if err := b.Destroy(); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(10 * time.Second)
 				lost := b.Key.BoxID()
 				var err error
-				all, err = a.Node.InterruptTakeover(ctx, []ident.BoxID{lost}, a.SignTakeover(lost), steps)
+				totalSteps, err = a.Node.InterruptTakeover(ctx, []ident.BoxID{lost}, a.SignTakeover(lost), steps)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -134,10 +134,10 @@ func TestATakeoverOutlivesAPowerCut(t *testing.T) {
 				if err := a.Start(); err != nil {
 					t.Fatal(err)
 				}
-				waitVoters(t, ctx, c, ident.CircleShard, 1)
-				waitVoters(t, ctx, c, space, 1)
-				mustGet(t, ctx, a, space, "x", pattern(100_000))
-				if got := era(t, a, ident.CircleShard); got != 1 {
+				waitForVoterCount(t, ctx, c, ident.CircleShard, 1)
+				waitForVoterCount(t, ctx, c, space, 1)
+				mustGet(t, ctx, a, space, "x", patternBytes(100_000))
+				if got := eraAt(t, a, ident.CircleShard); got != 1 {
 					t.Errorf("era %d, want 1", got)
 				}
 				if left, _ := filepath.Glob(filepath.Join(a.Dir(), "shards", "*.era")); len(left) > 0 {
@@ -149,12 +149,12 @@ func TestATakeoverOutlivesAPowerCut(t *testing.T) {
 }
 
 // Besides, the power cut damages the state that the takeover was to begin with: the box starts all the same.
-func TestATakeoverWithoutAStateStopsNoBox(t *testing.T) {
-	inCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 2)
+func TestTakeover_CorruptStateDoesNotPreventStart(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		a, b := c.Box("a"), c.Box("b")
-		space := newSpace(t, ctx, c, 2)
-		mustPut(t, ctx, a, space, "x", pattern(100_000))
+		space := createSpace(t, ctx, c, 2)
+		mustPut(t, ctx, a, space, "x", patternBytes(100_000))
 		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
 		time.Sleep(10 * time.Second)
 		lost := b.Key.BoxID()
@@ -162,14 +162,14 @@ func TestATakeoverWithoutAStateStopsNoBox(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.Crash()
-		damageState(t, a, ident.CircleShard)
+		corruptStateFile(t, a, ident.CircleShard)
 		if err := a.Start(); err != nil {
 			t.Fatal(err)
 		}
-		mustGet(t, ctx, a, space, "x", pattern(100_000))
+		mustGet(t, ctx, a, space, "x", patternBytes(100_000))
 		c.Mesh.Heal()
-		waitHealed(t, ctx, ident.CircleShard, a)
-		if got := era(t, a, ident.CircleShard); got != 0 {
+		waitForRepair(t, ctx, ident.CircleShard, a)
+		if got := eraAt(t, a, ident.CircleShard); got != 0 {
 			t.Errorf("era %d: the takeover went on behind everybody's back", got)
 		}
 	})
@@ -177,45 +177,45 @@ func TestATakeoverWithoutAStateStopsNoBox(t *testing.T) {
 
 // The power goes when a house has just begun to decide alone, and the disk has forgotten the last changes of names:
 // the old ones are back, and the note. What was answered since stands in the log alone.
-func TestATakeoverOutlivesForgottenNames(t *testing.T) {
-	inCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 2)
+func TestTakeover_SurvivesLostRenames(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
 		a, b := c.Box("a"), c.Box("b")
-		space := newSpace(t, ctx, c, 2)
+		space := createSpace(t, ctx, c, 2)
 		shards := []ident.ShardID{ident.CircleShard, space}
 		old := map[ident.ShardID]ident.ReplicaID{}
 		for _, shard := range shards {
-			old[shard] = replicaAt(t, ctx, a, shard)
+			old[shard] = replicaIDAt(t, ctx, a, shard)
 		}
-		if err := b.Burn(); err != nil {
+		if err := b.Destroy(); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
 		if err := a.TakeOver(ctx, b.Key.BoxID()); err != nil {
 			t.Fatal(err)
 		}
-		until(t, ctx, "a decides alone", func() bool { return shardAt(t, ctx, a, space).Leads })
-		made, err := a.NewSpace(ctx, "made-alone")
+		waitUntil(t, ctx, "a decides alone", func() bool { return shardStatusAt(t, ctx, a, space).IsLeader })
+		made, err := a.CreateSpace(ctx, "made-alone")
 		if err != nil {
 			t.Fatal(err)
 		}
 		mustPut(t, ctx, a, space, "alone", []byte("kept here"))
 		now := map[ident.ShardID]ident.ReplicaID{}
 		for _, shard := range shards {
-			now[shard] = replicaAt(t, ctx, a, shard)
+			now[shard] = replicaIDAt(t, ctx, a, shard)
 		}
 		a.CutPower()
 		for _, shard := range shards {
-			if err := raftnode.ForgetNames(a.Dir(), shard, old[shard], now[shard], 1); err != nil {
+			if err := raftnode.UndoTakeoverRenames(a.Dir(), shard, old[shard], now[shard], 1); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if err := a.Start(); err != nil {
 			t.Fatal(err)
 		}
-		until(t, ctx, "a decides again", func() bool { return shardAt(t, ctx, a, space).Leads })
+		waitUntil(t, ctx, "a decides again", func() bool { return shardStatusAt(t, ctx, a, space).IsLeader })
 		mustGet(t, ctx, a, space, "alone", []byte("kept here"))
-		if err := a.Node.Directory(func(v circlestate.View) error {
+		if err := a.Node.ViewCircleState(func(v circlestate.View) error {
 			if _, ok := v.Space(made); !ok {
 				t.Error("what the circle decided is lost")
 			}
@@ -224,7 +224,7 @@ func TestATakeoverOutlivesForgottenNames(t *testing.T) {
 			t.Error(err)
 		}
 		for _, shard := range shards {
-			if got := replicaAt(t, ctx, a, shard); got != now[shard] {
+			if got := replicaIDAt(t, ctx, a, shard); got != now[shard] {
 				t.Errorf("replica %d is %d again", now[shard], got)
 			}
 		}
@@ -232,10 +232,10 @@ func TestATakeoverOutlivesForgottenNames(t *testing.T) {
 }
 
 // The power goes when a box has given up a replica and has begun the next one, before the files of the first were removed.
-func TestABoxStartsWithTheStateOfAReplicaGivenUp(t *testing.T) {
-	inCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		b, space := c.Box("b"), newSpace(t, ctx, c, 2)
-		id := replicaAt(t, ctx, b, space)
+func TestStart_RemovesStateOfAbandonedReplica(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		b, space := c.Box("b"), createSpace(t, ctx, c, 2)
+		id := replicaIDAt(t, ctx, b, space)
 		mustPut(t, ctx, b, space, "x", []byte("kept"))
 		b.Crash()
 		state, err := os.ReadFile(raftnode.StatePath(b.Dir(), space, id))
@@ -248,7 +248,7 @@ func TestABoxStartsWithTheStateOfAReplicaGivenUp(t *testing.T) {
 		if err := b.Start(); err != nil {
 			t.Fatal(err)
 		}
-		if got := replicaAt(t, ctx, b, space); got != id {
+		if got := replicaIDAt(t, ctx, b, space); got != id {
 			t.Errorf("replica %d, want %d", got, id)
 		}
 		mustGet(t, ctx, b, space, "x", []byte("kept"))
@@ -260,13 +260,13 @@ func TestABoxStartsWithTheStateOfAReplicaGivenUp(t *testing.T) {
 
 // Two of a space's three houses burn; the circle, of five, still decides. Their
 // keepers say that they are gone, and the space goes on by itself.
-func TestASpaceGoesOnWhereTheCircleDecides(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 5)
-		space := newSpace(t, ctx, c, 3)
+func TestEra_SpaceRecoversWhileCircleHasQuorum(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 5)
+		space := createSpace(t, ctx, c, 3)
 		var holders, others []*raftnodetest.Box
-		for _, b := range c.All() {
-			if replicaAt(t, ctx, b, space) != 0 {
+		for _, b := range c.AllBoxes() {
+			if replicaIDAt(t, ctx, b, space) != 0 {
 				holders = append(holders, b)
 			} else {
 				others = append(others, b)
@@ -275,37 +275,37 @@ func TestASpaceGoesOnWhereTheCircleDecides(t *testing.T) {
 		if len(holders) != 3 {
 			t.Fatalf("%d holders", len(holders))
 		}
-		data := pattern(300_000)
+		data := patternBytes(300_000)
 		mustPut(t, ctx, others[0], space, "x", data)
-		until(t, ctx, "complete", func() bool { ok, err := c.Complete(ctx, space); return ok && err == nil })
+		waitUntil(t, ctx, "complete", func() bool { ok, err := c.AllReplicasComplete(ctx, space); return ok && err == nil })
 		for _, b := range holders[:2] {
-			if err := b.Burn(); err != nil {
+			if err := b.Destroy(); err != nil {
 				t.Fatal(err)
 			}
 		}
 		time.Sleep(10 * time.Second)
-		if kept := mustPut(t, ctx, others[0], space, "y", []byte("kept at one that holds nothing")); kept != 1 {
-			t.Errorf("kept in %d houses without a majority", kept)
+		if copies := mustPut(t, ctx, others[0], space, "y", []byte("kept at one that holds nothing")); copies != 1 {
+			t.Errorf("kept in %d houses without a majority", copies)
 		}
 		for _, b := range holders[:2] {
-			if err := c.Gone(ctx, b.Name, ""); err != nil {
+			if err := c.DeclareLost(ctx, b.Name, ""); err != nil {
 				t.Fatal(err)
 			}
 		}
-		waitVoters(t, ctx, c, space, 3)
-		until(t, ctx, "settled and whole", func() bool {
-			settled, err := c.Settled(ctx, space)
-			whole, err2 := c.Complete(ctx, space)
-			return settled && whole && errors.Join(err, err2) == nil
+		waitForVoterCount(t, ctx, c, space, 3)
+		waitUntil(t, ctx, "settled and whole", func() bool {
+			settled, err := c.AllWritesResolved(ctx, space)
+			isComplete, err2 := c.AllReplicasComplete(ctx, space)
+			return settled && isComplete && errors.Join(err, err2) == nil
 		})
 		for _, b := range append(others, holders[2]) {
 			mustGet(t, ctx, b, space, "x", data)
 			mustGet(t, ctx, b, space, "y", []byte("kept at one that holds nothing"))
 		}
-		if got := era(t, others[0], space); got != 1 {
+		if got := eraAt(t, others[0], space); got != 1 {
 			t.Errorf("era %d, want 1", got)
 		}
-		if got := era(t, others[0], ident.CircleShard); got != 0 {
+		if got := eraAt(t, others[0], ident.CircleShard); got != 0 {
 			t.Errorf("the circle's own era is %d, it never lost its majority", got)
 		}
 	})
@@ -313,18 +313,18 @@ func TestASpaceGoesOnWhereTheCircleDecides(t *testing.T) {
 
 // What stood in one log alone when the space went on there counts, and is not said to be kept
 // in two houses: it never was.
-func TestWhatGoesOnAloneIsKeptInOneHouse(t *testing.T) {
-	inCircle(t, []string{"a", "b", "d"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 3)
-		space, err := c.Box("a").NewSpaceOf(ctx, "files", 2)
+func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
+	withCircle(t, []string{"a", "b", "d"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		space, err := c.Box("a").CreateSpaceWithCopies(ctx, "files", 2)
 		if err != nil {
 			t.Fatal(err)
 		}
-		waitVoters(t, ctx, c, space, 2)
+		waitForVoterCount(t, ctx, c, space, 2)
 		var here, other *raftnodetest.Box
-		for _, b := range c.All() {
-			switch sh := shardAt(t, ctx, b, space); {
-			case sh.Leads:
+		for _, b := range c.AllBoxes() {
+			switch sh := shardStatusAt(t, ctx, b, space); {
+			case sh.IsLeader:
 				here = b
 			case sh.Replica != 0:
 				other = b
@@ -339,41 +339,41 @@ func TestWhatGoesOnAloneIsKeptInOneHouse(t *testing.T) {
 		}
 		mustPut(t, ctx, here, space, "before", []byte("kept"))
 		c.Mesh.Partition([]ident.BoxID{other.Key.BoxID()})
-		kept := make(chan int, 1)
+		copies := make(chan int, 1)
 		go func() {
 			_, n, err := here.Put(ctx, space, "alone", []byte("in one house"))
 			if err != nil {
 				t.Errorf("put: %v", err)
 			}
-			kept <- n
+			copies <- n
 		}()
 		time.Sleep(100 * time.Millisecond)
-		if err := c.Gone(ctx, other.Name, ""); err != nil {
+		if err := c.DeclareLost(ctx, other.Name, ""); err != nil {
 			t.Fatal(err)
 		}
-		until(t, ctx, "the circle decides", func() bool { // also where others stand now
-			return here.Node.OfferEra(ctx, space, []ident.BoxID{here.Key.BoxID(), other.Key.BoxID()}) == nil
+		waitUntil(t, ctx, "the circle decides", func() bool { // also where others stand now
+			return here.Node.ProposeEraNow(ctx, space, []ident.BoxID{here.Key.BoxID(), other.Key.BoxID()}) == nil
 		})
 		c.Mesh.Partition([]ident.BoxID{here.Key.BoxID()}) // before the third house has a copy
-		if got := <-kept; got != 1 {
+		if got := <-copies; got != 1 {
 			t.Errorf("said to be kept in %d houses, want 1", got)
 		}
 		mustGet(t, ctx, here, space, "alone", []byte("in one house"))
 	})
 }
 
-// TestTogetherWithout: who asks is not counted, nor is who was not heard yet.
-func TestTogetherWithout(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitAllVote(t, ctx, c.All(), ident.CircleShard)
+// TestNode_HasQuorumWithout: who asks is not counted, nor is who was not heard yet.
+func TestNode_HasQuorumWithout(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
 		a, b := c.Box("a"), c.Box("b")
-		if !a.Node.TogetherWithout(c.Box("c").Key.BoxID()) {
+		if !a.Node.HasQuorumWithout(c.Box("c").Key.BoxID()) {
 			t.Error("a and b are two of three")
 		}
 		c.Mesh.Partition([]ident.BoxID{c.Box("c").Key.BoxID()})
 		time.Sleep(10 * time.Second)
-		until(t, ctx, "a and b are together", func() bool { return !a.Node.Apart() })
-		if a.Node.TogetherWithout(b.Key.BoxID()) {
+		waitUntil(t, ctx, "a and b are together", func() bool { return !a.Node.Partitioned() })
+		if a.Node.HasQuorumWithout(b.Key.BoxID()) {
 			t.Error("a alone is most of the circle")
 		}
 	})

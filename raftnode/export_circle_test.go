@@ -16,24 +16,24 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// CommandAtAnyLevel proposes as a box does that took the level from a branch.
-func (n *Node) CommandAtAnyLevel(ctx context.Context, c circlestate.Command) error {
-	_, err := n.settler.settle(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.Command, Body: wire.MustMarshal(c)})
+// ProposeWithoutLevelCheck proposes as a box does that took the level from a branch.
+func (n *Node) ProposeWithoutLevelCheck(ctx context.Context, c circlestate.Command) error {
+	_, err := n.proposer.proposeAndWait(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.KindCommand, Body: wire.MustMarshal(c)})
 	return err
 }
 
-// FilesOf returns the names of a shard's states, notes and journals.
-func (n *Node) FilesOf(shard ident.ShardID) []string {
+// ShardFileNames returns the names of a shard's states, notes and journals.
+func (n *Node) ShardFileNames(shard ident.ShardID) []string {
 	states, _ := vfs.OS{}.ReadDir(filepath.Join(n.cfg.Dir, "shards"))
 	for _, b := range n.branches.all() { // open, whether it has a name or not
 		states = append(states, filepath.Base(b.path))
 	}
-	journals, _ := n.cfg.FS.ReadDir(filepath.Join(n.cfg.Dir, statedir.Journals))
+	journals, _ := n.cfg.FS.ReadDir(filepath.Join(n.cfg.Dir, statedir.JournalsDir))
 	return slices.DeleteFunc(append(states, journals...), func(name string) bool { return !strings.HasPrefix(name, shard.String()) })
 }
 
-// Miscount has the state of a shard get a record that no entry brought, as by a fault of the memory. The box is down.
-func Miscount(dir string, shard ident.ShardID, id ident.ReplicaID) error {
+// InjectStrayRecord has the state of a shard get a record that no entry brought, as by a fault of the memory. The box is down.
+func InjectStrayRecord(dir string, shard ident.ShardID, id ident.ReplicaID) error {
 	path := StatePath(dir, shard, id)
 	old, err := kv.Open(path)
 	if err != nil {
@@ -57,15 +57,15 @@ func Miscount(dir string, shard ident.ShardID, id ident.ReplicaID) error {
 	return errors.Join(err, next.Close(), old.Replace(path+".rebuilt"))
 }
 
-// HasRaft reports whether a frame has messages of raft.
-func HasRaft(b []byte) bool {
+// HasRaftMessages reports whether a frame has messages of raft.
+func HasRaftMessages(b []byte) bool {
 	f, err := decodeFrame(b)
 	return err == nil && len(f.Raft) > 0
 }
 
-// HasRaftOf reports whether a frame has a raft message of the shard. With snapshotsOnly, other
+// HasRaftMessagesForShard reports whether a frame has a raft message of the shard. With snapshotsOnly, other
 // messages do not count.
-func HasRaftOf(b []byte, shard ident.ShardID, snapshotsOnly bool) bool {
+func HasRaftMessagesForShard(b []byte, shard ident.ShardID, snapshotsOnly bool) bool {
 	f, _ := decodeFrame(b) // a frame that does not decode has no messages
 	return slices.ContainsFunc(f.Raft, func(rm raftMessage) bool {
 		m, err := decodeRaft(rm.Message)

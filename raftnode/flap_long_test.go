@@ -19,18 +19,18 @@ import (
 // The line between two houses comes and goes for five minutes, while people at both write
 // and look. Nothing is lost or there twice, no file that somebody has seen goes away again, and the boxes
 // say no more to each other than what is new costs.
-func TestALineThatComesAndGoes(t *testing.T) {
-	inCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+func TestFlappingLink_LosesNothingAndBoundsTraffic(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b := c.Box("a"), c.Box("b")
-		waitAllVote(t, ctx, c.All(), ident.CircleShard)
-		space := newSpace(t, ctx, c, 2)
-		waitAllVote(t, ctx, c.All(), space)
+		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
+		space := createSpace(t, ctx, c, 2)
+		waitUntilAllVote(t, ctx, c.AllBoxes(), space)
 		before := c.Mesh.Traffic(a.Key.BoxID(), b.Key.BoxID())
 		stop := make(chan struct{})
-		var people sync.WaitGroup
+		var users sync.WaitGroup
 		written := make([]int, 2)
-		for i, at := range c.All() {
-			people.Go(func() { written[i] = writeAndLook(t, ctx, at, space, stop) })
+		for i, at := range c.AllBoxes() {
+			users.Go(func() { written[i] = writeAndCheckListing(t, ctx, at, space, stop) })
 		}
 		rng := rand.New(rand.NewPCG(1, 1))
 		flaps := 0
@@ -41,11 +41,11 @@ func TestALineThatComesAndGoes(t *testing.T) {
 			time.Sleep(time.Duration(rng.IntN(5000)) * time.Millisecond)
 		}
 		close(stop)
-		people.Wait()
-		until(t, ctx, "every write settled", func() bool { ok, err := c.Settled(ctx, space); return ok && err == nil })
-		until(t, ctx, "both the same", func() bool { ok, err := c.Same(space); return ok && err == nil })
-		for _, at := range c.All() {
-			if got, want := len(shownAt(t, ctx, at, space)), written[0]+written[1]; got != want {
+		users.Wait()
+		waitUntil(t, ctx, "every write settled", func() bool { ok, err := c.AllWritesResolved(ctx, space); return ok && err == nil })
+		waitUntil(t, ctx, "both the same", func() bool { ok, err := c.StatesEqual(space); return ok && err == nil })
+		for _, at := range c.AllBoxes() {
+			if got, want := len(listedNamesAt(t, ctx, at, space)), written[0]+written[1]; got != want {
 				t.Errorf("%s shows %d files, want %d", at.Name, got, want)
 			}
 		}
@@ -58,8 +58,8 @@ func TestALineThatComesAndGoes(t *testing.T) {
 	})
 }
 
-// writeAndLook writes a file, twice a second, and looks whether all is there that was.
-func writeAndLook(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) (n int) {
+// writeAndCheckListing writes a file, twice a second, and looks whether all is there that was.
+func writeAndCheckListing(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) (n int) {
 	seen := map[string]bool{}
 	for ; ; n++ {
 		select {
@@ -68,10 +68,10 @@ func writeAndLook(t *testing.T, ctx context.Context, at *raftnodetest.Box, space
 		case <-time.After(500 * time.Millisecond):
 		}
 		name := fmt.Sprintf("%s %03d", at.Name, n)
-		if _, kept, err := at.Put(ctx, space, name, []byte(name)); err != nil || kept < 1 {
-			t.Errorf("put %s: kept in %d houses, %v", name, kept, err)
+		if _, copies, err := at.Put(ctx, space, name, []byte(name)); err != nil || copies < 1 {
+			t.Errorf("put %s: kept in %d houses, %v", name, copies, err)
 		}
-		now := shownAt(t, ctx, at, space)
+		now := listedNamesAt(t, ctx, at, space)
 		for _, name := range slices.Sorted(maps.Keys(seen)) {
 			if !now[name] {
 				t.Errorf("%s has seen %q, which is gone", at.Name, name)

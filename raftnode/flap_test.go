@@ -16,17 +16,17 @@ import (
 
 // A slow line that loses much comes and goes, and somebody looks all the time, as a program does that keeps a folder
 // like the space: what it has seen once it would remove, if it were gone for a moment.
-func TestNothingSeenGoesWhenTheLineReturns(t *testing.T) {
-	inCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitAllVote(t, ctx, c.All(), ident.CircleShard)
-		space := newSpace(t, ctx, c, 2)
-		waitAllVote(t, ctx, c.All(), space)
-		c.Mesh.SetLinks(transport.Link{Latency: 150 * time.Millisecond, Jitter: 100 * time.Millisecond, Loss: 0.2})
+func TestFlappingLink_ListedFilesNeverDisappear(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
+		space := createSpace(t, ctx, c, 2)
+		waitUntilAllVote(t, ctx, c.AllBoxes(), space)
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 150 * time.Millisecond, Jitter: 100 * time.Millisecond, LossRate: 0.2})
 		stop := make(chan struct{})
-		var people sync.WaitGroup
-		for _, at := range c.All() {
-			people.Go(func() { writeNow(t, ctx, at, space, stop) })
-			people.Go(func() { lookAllTheTime(t, ctx, at, space, stop) })
+		var users sync.WaitGroup
+		for _, at := range c.AllBoxes() {
+			users.Go(func() { writeWithoutWaiting(t, ctx, at, space, stop) })
+			users.Go(func() { pollListing(t, ctx, at, space, stop) })
 		}
 		for i := range 6 {
 			c.Mesh.Partition([]ident.BoxID{c.Box("a").Key.BoxID()})
@@ -35,12 +35,12 @@ func TestNothingSeenGoesWhenTheLineReturns(t *testing.T) {
 			time.Sleep(time.Duration(i+1) * 500 * time.Millisecond) // a leader is found, and heard of what was decided or not
 		}
 		close(stop)
-		people.Wait()
+		users.Wait()
 	})
 }
 
-// writeNow writes a file three times a second, and waits for no answer.
-func writeNow(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) {
+// writeWithoutWaiting writes a file three times a second, and waits for no answer.
+func writeWithoutWaiting(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) {
 	var writes sync.WaitGroup
 	defer writes.Wait()
 	for n := 0; ; n++ {
@@ -51,14 +51,14 @@ func writeNow(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ide
 		}
 		name := fmt.Sprintf("%s %03d", at.Name, n)
 		writes.Go(func() {
-			if _, kept, err := at.Put(ctx, space, name, []byte(name)); err != nil || kept < 1 {
-				t.Errorf("put %s: kept in %d houses, %v", name, kept, err)
+			if _, copies, err := at.Put(ctx, space, name, []byte(name)); err != nil || copies < 1 {
+				t.Errorf("put %s: kept in %d houses, %v", name, copies, err)
 			}
 		})
 	}
 }
 
-func lookAllTheTime(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) {
+func pollListing(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID, stop <-chan struct{}) {
 	seen := map[string]time.Time{} // when first
 	for began := time.Now(); ; {
 		select {
@@ -66,7 +66,7 @@ func lookAllTheTime(t *testing.T, ctx context.Context, at *raftnodetest.Box, spa
 			return
 		case <-time.After(80 * time.Millisecond):
 		}
-		now := shownAt(t, ctx, at, space)
+		now := listedNamesAt(t, ctx, at, space)
 		for name := range now {
 			if _, ok := seen[name]; !ok {
 				seen[name] = time.Now()
@@ -81,7 +81,7 @@ func lookAllTheTime(t *testing.T, ctx context.Context, at *raftnodetest.Box, spa
 	}
 }
 
-func shownAt(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID) map[string]bool {
+func listedNamesAt(t *testing.T, ctx context.Context, at *raftnodetest.Box, space ident.ShardID) map[string]bool {
 	names := map[string]bool{}
 	list, err := at.Node.Space(space).List(ctx, "", "", 10_000)
 	if err != nil {

@@ -17,22 +17,22 @@ import (
 
 // Raft takes it for granted that what was committed once is in the log of every later leader. A disk that
 // forgets breaks that, and raft does not look. So replicas compare: entries when they come, a snapshot
-// before it takes the place of a state, and the sums of their states. Who differs from the leader parts (eras_part.go).
+// before it takes the place of a state, and the sums of their states. Who differs from the leader parts (eras_diverged.go).
 
-// agrees reports whether raft may hear a message, which is held against what is here.
-func (g *group) agrees(from ident.BoxID, m *pb.Message) bool {
-	st := g.rn.BasicStatus()
+// isConsistent reports whether raft may hear a message, which is held against what is here.
+func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
+	st := g.rawNode.BasicStatus()
 	// mutant: believe whoever has committed more
-	if m.GetTerm() < st.GetTerm() || g.intake == installing {
+	if m.GetTerm() < st.GetTerm() || g.snapshotPhase == snapshotInstalling {
 		return true // raft does not believe it; a snapshot was compared
 	}
 	switch m.GetType() {
 	case pb.MsgAppResp:
-		return g.mayHave(m)
+		return g.checkAppendResponse(m)
 	case pb.MsgApp, pb.MsgSnap:
-		index, twin := g.firstDifference(m)
-		if twin || index != 0 && index <= g.rep.Applied() {
-			g.on.parted(g, from, m.GetTerm(), m.GetCommit())
+		index, sameTerm := g.firstDifference(m)
+		if sameTerm || index != 0 && index <= g.rep.AppliedIndex() {
+			g.hooks.onDiverged(g, from, m.GetTerm(), m.GetCommit())
 			return false
 		}
 		return index == 0 || index > st.GetCommit() // else it comes again, when that is applied
@@ -40,101 +40,101 @@ func (g *group) agrees(from ident.BoxID, m *pb.Message) bool {
 	return true
 }
 
-// mayHave refuses the word of a replica that it has more of the log than its leader. The first entry of
+// checkAppendResponse refuses the word of a replica that it has more of the log than its leader. The first entry of
 // the next leader shows who differs.
-func (g *group) mayHave(m *pb.Message) bool {
-	if !g.leads() || m.GetTerm() != g.term || m.GetReject() || m.GetIndex() <= g.tail {
+func (g *raftGroup) checkAppendResponse(m *pb.Message) bool {
+	if !g.isLeader() || m.GetTerm() != g.term || m.GetReject() || m.GetIndex() <= g.lastIndex {
 		return true
 	}
-	if g.tallies.On() { // a box of level 1 would say so to every leader
-		g.loop.leapTerm(g.rep, vouchCall{Replica: ident.ReplicaID(m.GetFrom())})
+	if g.watermarks.IsEnabled() { // a box of level 1 would say so to every leader
+		g.loop.jumpToDistantTerm(g.rep, vouchRequest{Replica: ident.ReplicaID(m.GetFrom())})
 	}
 	return false
 }
 
 // firstDifference returns the first index at which a leader's message names another entry than is here, zero
 // when there is none. A twin has the same term: two have led it.
-func (g *group) firstDifference(m *pb.Message) (index uint64, twin bool) {
+func (g *raftGroup) firstDifference(m *pb.Message) (index uint64, sameTerm bool) {
 	before := entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}
 	if m.GetType() == pb.MsgSnap {
 		meta := m.GetSnapshot().GetMetadata()
 		before = entry.Position{Term: meta.GetTerm(), Index: meta.GetIndex()}
 	}
-	if g.rep.contradicts(before) {
+	if g.rep.hasConflictingTerm(before) {
 		return before.Index, false
 	}
-	var last witness
-	if len(m.GetContext()) > 0 && wire.Unmarshal(m.GetContext(), &last) == nil && g.rep.hasTwinOf(last) {
-		return last.At.Index, true
+	var last entryFingerprint
+	if len(m.GetContext()) > 0 && wire.Unmarshal(m.GetContext(), &last) == nil && g.rep.hasConflictingData(last) {
+		return last.Position.Index, true
 	}
 	for _, e := range m.GetEntries() {
-		if g.rep.contradicts(entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}) {
+		if g.rep.hasConflictingTerm(entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}) {
 			return e.GetIndex(), false
 		}
-		if g.rep.hasTwinOf(witnessOf(e)) {
+		if g.rep.hasConflictingData(fingerprintOf(e)) {
 			return e.GetIndex(), true
 		}
 	}
 	return 0, false
 }
 
-// contradicts reports whether the entry here at that index is known to be of another term.
-func (r *replica) contradicts(p entry.Position) bool {
+// hasConflictingTerm reports whether the entry here at that index is known to be of another term.
+func (r *replica) hasConflictingTerm(p entry.Position) bool {
 	index, term := r.State.Applied()
 	if p.Index <= index && p.Term > term || p.Index == index && p.Term != term {
 		return true
 	}
 	logged, err := r.Log.Term(p.Index)
-	return err == nil && logged != p.Term && r.LogGoesOn()
+	return err == nil && logged != p.Term && r.LogContinuesState()
 }
 
-// witness names an entry by its bytes. Raft's term and index do not do: both sides count their terms up from the same.
-type witness struct {
-	At  entry.Position `cbor:"1,keyasint"`
-	Sum uint32         `cbor:"2,keyasint"` // CRC-32; zero for a leader's first entry, which is empty
+// entryFingerprint names an entry by its bytes. Raft's term and index do not do: both sides count their terms up from the same.
+type entryFingerprint struct {
+	Position entry.Position `cbor:"1,keyasint"`
+	Checksum uint32         `cbor:"2,keyasint"` // CRC-32; zero for a leader's first entry, which is empty
 }
 
-func witnessOf(e *pb.Entry) witness {
-	return witness{entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}, crc32.ChecksumIEEE(e.GetData())}
+func fingerprintOf(e *pb.Entry) entryFingerprint {
+	return entryFingerprint{entry.Position{Term: e.GetTerm(), Index: e.GetIndex()}, crc32.ChecksumIEEE(e.GetData())}
 }
 
-// witnessAt returns the witness of an entry, if the log has it on disk.
-func (r *replica) witnessAt(index uint64) (witness, bool) {
+// fingerprintAt returns the witness of an entry, if the log has it on disk.
+func (r *replica) fingerprintAt(index uint64) (entryFingerprint, bool) {
 	if _, err := r.Log.Term(index); err != nil {
-		return witness{}, false
+		return entryFingerprint{}, false
 	}
-	here, err := r.Log.Entries(index, index+1, entry.Max)
-	if err != nil || len(here) != 1 {
-		return witness{}, false
+	local, err := r.Log.Entries(index, index+1, entry.MaxSize)
+	if err != nil || len(local) != 1 {
+		return entryFingerprint{}, false
 	}
-	return witnessOf(here[0]), true
+	return fingerprintOf(local[0]), true
 }
 
-func (r *replica) hasTwinOf(w witness) bool {
-	here, ok := r.witnessAt(w.At.Index)
-	return ok && here.At == w.At && here != w
+func (r *replica) hasConflictingData(w entryFingerprint) bool {
+	local, ok := r.fingerprintAt(w.Position.Index)
+	return ok && local.Position == w.Position && local != w
 }
 
-// addWitness names the last entry that is not empty before those of a message, for a replica that was not compared yet.
-func (g *group) addWitness(m *pb.Message) {
-	if m.GetType() != pb.MsgApp || g.compared(ident.ReplicaID(m.GetTo())) {
+// attachFingerprint names the last entry that is not empty before those of a message, for a replica that was not compared yet.
+func (g *raftGroup) attachFingerprint(m *pb.Message) {
+	if m.GetType() != pb.MsgApp || g.isStateVerified(ident.ReplicaID(m.GetTo())) {
 		return
 	}
-	for back := range min(m.GetIndex(), matchSlack) {
-		if w, _ := g.rep.witnessAt(m.GetIndex() - back); w.Sum != 0 {
+	for back := range min(m.GetIndex(), maxLagEntries) {
+		if w, _ := g.rep.fingerprintAt(m.GetIndex() - back); w.Checksum != 0 {
 			m.Context = wire.MustMarshal(w)
 			return
 		}
 	}
 }
 
-// errParted says that a state of another box lacks something that was decided here.
-var errParted = errors.New("the states have parted")
+// errDiverged says that a state of another box lacks something that was decided here.
+var errDiverged = errors.New("the states have parted")
 
-// followedBy returns errParted unless the state in a file has all that this one has.
-func (r *replica) followedBy(path string) error {
+// checkContainedIn returns errDiverged unless the state in a file has all that this one has.
+func (r *replica) checkContainedIn(path string) error {
 	// mutant: take a snapshot unseen
-	if r.Applied() <= 1 {
+	if r.AppliedIndex() <= 1 {
 		return nil
 	}
 	theirs, err := kv.Open(path)
@@ -144,72 +144,72 @@ func (r *replica) followedBy(path string) error {
 	defer theirs.Close()
 	return r.State.View(func(m kv.Reader) error {
 		return theirs.View(func(t kv.Reader) error {
-			if !r.machine.View(t).Follows(r.machine.View(m)) || !(catalog.View{Reader: t}).Follows(catalog.View{Reader: m}) {
-				return errParted
+			if !r.circleFSM.View(t).IsSuccessorOf(r.circleFSM.View(m)) || !(catalog.View{Reader: t}).IsSuccessorOf(catalog.View{Reader: m}) {
+				return errDiverged
 			}
 			return nil
 		})
 	})
 }
 
-// likeness is what a leader found when it last compared the state of a replica with its own.
-type likeness struct {
-	told stateSum
-	same bool
+// stateComparison is what a leader found when it last compared the state of a replica with its own.
+type stateComparison struct {
+	reported stateChecksum
+	equal    bool
 }
 
-// sumAt returns the sum of the state here after an entry, zero when it is not known.
-func (g *group) sumAt(index uint64) stateSum {
-	if sum, ok := g.rep.State.SumAt(index); ok && index > 0 && g.rep.failure() == nil {
-		return stateSum{index, sum}
+// checksumAt returns the sum of the state here after an entry, zero when it is not known.
+func (g *raftGroup) checksumAt(index uint64) stateChecksum {
+	if sum, ok := g.rep.State.ChecksumSumAt(index); ok && index > 0 && g.rep.failure() == nil {
+		return stateChecksum{index, sum}
 	}
-	return stateSum{}
+	return stateChecksum{}
 }
 
-// hearSum compares what a replica has told, if that can be done.
-func (g *group) hearSum(id ident.ReplicaID, told stateSum) {
-	if own := g.sumAt(told.Index); own.Index != 0 {
-		g.like[id] = likeness{told, own == told}
+// compareChecksum compares what a replica has told, if that can be done.
+func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) {
+	if own := g.checksumAt(reported.Index); own.Index != 0 {
+		g.comparisons[id] = stateComparison{reported, own == reported}
 	}
 }
 
-// compared reports whether the state of a replica was found to be this leader's. Below level 2 nobody can tell.
-func (g *group) compared(id ident.ReplicaID) bool {
+// isStateVerified reports whether the state of a replica was found to be this leader's. Below level 2 nobody can tell.
+func (g *raftGroup) isStateVerified(id ident.ReplicaID) bool {
 	// mutant: complete without comparing
-	return id == g.id || g.like[id].same || !g.tallies.On()
+	return id == g.id || g.comparisons[id].equal || !g.watermarks.IsEnabled()
 }
 
-// toCompare reports whether the state here has changed since that of a replica was found to be the same.
-func (g *group) toCompare(id ident.ReplicaID) bool {
-	l := g.like[id]
-	return g.tallies.On() && (!l.same || l.told.Index != g.rep.Applied())
+// needsComparison reports whether the state here has changed since that of a replica was found to be the same.
+func (g *raftGroup) needsComparison(id ident.ReplicaID) bool {
+	l := g.comparisons[id]
+	return g.watermarks.IsEnabled() && (!l.equal || l.reported.Index != g.rep.AppliedIndex())
 }
 
-// verdict returns the sum that a replica should have told, zero when it did. Where most voters
+// expectedChecksum returns the sum that a replica should have told, zero when it did. Where most voters
 // told what it did, it is this state that is wrong, and they are to lead.
-func (g *group) verdict(id ident.ReplicaID) stateSum {
-	l := g.like[id]
-	if l.same || l.told.Index == 0 {
-		return stateSum{}
+func (g *raftGroup) expectedChecksum(id ident.ReplicaID) stateChecksum {
+	l := g.comparisons[id]
+	if l.equal || l.reported.Index == 0 {
+		return stateChecksum{}
 	}
-	alike := slices.DeleteFunc(g.mem.Voters(), func(o ident.ReplicaID) bool { return g.like[o] != l })
-	if g.mem.Majority(alike) && g.passOn(alike) {
-		return stateSum{}
+	alike := slices.DeleteFunc(g.membership.Voters(), func(o ident.ReplicaID) bool { return g.comparisons[o] != l })
+	if g.membership.IsMajority(alike) && g.transferLeadership(alike) {
+		return stateChecksum{}
 	}
-	return g.sumAt(l.told.Index)
+	return g.checksumAt(l.reported.Index)
 }
 
-// hearVerdict takes it from a box.
-func (g *group) hearVerdict(from ident.BoxID, v stateSum) {
-	if own := g.sumAt(v.Index); own.Index != 0 && own != v && from == g.leaderBox() {
-		g.on.parted(g, from, g.term, v.Index)
+// handleExpectedChecksum takes it from a box.
+func (g *raftGroup) handleExpectedChecksum(from ident.BoxID, v stateChecksum) {
+	if own := g.checksumAt(v.Index); own.Index != 0 && own != v && from == g.leaderBox() {
+		g.hooks.onDiverged(g, from, g.term, v.Index)
 	}
 }
 
-// offerDropped offers the writes again that raft is about to take out of the log here. It believes that
+// reproposeDroppedWrites offers the writes again that raft is about to take out of the log here. It believes that
 // nobody was answered; but their leader may have been, by this box, and have forgotten. They count once.
-func (g *group) offerDropped(m *pb.Message) {
-	from := g.rep.Applied() + 1
+func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
+	from := g.rep.AppliedIndex() + 1
 	if entries := m.GetEntries(); m.GetSnapshot().GetMetadata().GetIndex() == 0 {
 		if len(entries) == 0 {
 			return
@@ -217,14 +217,14 @@ func (g *group) offerDropped(m *pb.Message) {
 		from = entries[0].GetIndex()
 	}
 	var ws []catalog.Write
-	_ = g.rep.Entries(from, func(e *pb.Entry) error { // what cannot be read, its author may have
-		if w, ok := entry.WriteOf(e); ok && w.Op.Kind != catalog.Tidy {
+	_ = g.rep.ForEachEntry(from, func(e *pb.Entry) error { // what cannot be read, its author may have
+		if w, ok := entry.ExtractWrite(e); ok && w.Op.Kind != catalog.Cleanup {
 			ws = append(ws, w)
 		}
 		return nil
 	})
 	// mutant: drop what raft takes back
 	if len(ws) > 0 {
-		g.spawn(func(context.Context) { g.on.dropped(g.shard, ws) })
+		g.spawn(func(context.Context) { g.hooks.onWritesDropped(g.shard, ws) })
 	}
 }

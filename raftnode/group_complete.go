@@ -2,15 +2,15 @@ package raftnode
 
 import "redhen/provision/ident"
 
-// completeness is what a leader knows of a replica's chunks: those of every entry up
+// chunkProgress is what a leader knows of a replica's chunks: those of every entry up
 // to index to, of the applied ones, are at its box.
-type completeness struct{ to, applied uint64 }
+type chunkProgress struct{ completeTo, applied uint64 }
 
-func (w completeness) complete() bool { return w.to > 0 && w.to == w.applied }
+func (w chunkProgress) isComplete() bool { return w.completeTo > 0 && w.completeTo == w.applied }
 
-// missesChunks reports whether a box is not known to have every chunk of a shard.
+// mayMissChunks reports whether a box is not known to have every chunk of a shard.
 // What a box does not say counts as missing.
-func (l *loop) missesChunks(box ident.BoxID, shard ident.ShardID) bool {
+func (l *raftLoop) mayMissChunks(box ident.BoxID, shard ident.ShardID) bool {
 	g := l.groups[shard]
 	switch {
 	case shard == ident.CircleShard: // it has none
@@ -18,65 +18,65 @@ func (l *loop) missesChunks(box ident.BoxID, shard ident.ShardID) bool {
 	case g == nil:
 		return true
 	case box == l.cfg.Box:
-		return g.rep.missing.any()
+		return g.rep.missing.mayHaveMissing()
 	}
-	return !g.complete[g.mem.ReplicaOf(box)].complete()
+	return !g.chunkProgress[g.membership.ReplicaOnBox(box)].isComplete()
 }
 
-// askComplete asks the replicas that are not known to be complete and alike; of a shard that is
+// progressRequest asks the replicas that are not known to be complete and alike; of a shard that is
 // so everywhere there is nothing to ask.
-func (g *group) askComplete() {
-	for id, box := range g.mem.Boxes {
-		w, sending := g.complete[id], !g.sending[id].IsZero()
-		known := g.shard == ident.CircleShard || w.complete() && w.applied+matchSlack >= g.rep.Applied() && g.brake.target == nil
-		if id == g.id || !g.loop.beats.alive(box) || known && !sending && !g.toCompare(id) {
+func (g *raftGroup) requestProgress() {
+	for id, box := range g.membership.BoxByReplica {
+		w, sending := g.chunkProgress[id], !g.snapshotsInFlight[id].IsZero()
+		known := g.shard == ident.CircleShard || w.isComplete() && w.applied+maxLagEntries >= g.rep.AppliedIndex() && g.writeHold.futureVoters == nil
+		if id == g.id || !g.loop.heartbeats.isOnline(box) || known && !sending && !g.needsComparison(id) {
 			continue
 		}
-		q := askComplete{Shard: g.shard, To: id, Sum: g.toCompare(id), Verdict: g.verdict(id)}
-		g.loop.post(box, func(f *frame) { f.Ask = append(f.Ask, q) }, 32)
+		q := progressRequest{Shard: g.shard, To: id, WantChecksum: g.needsComparison(id), ExpectedChecksum: g.expectedChecksum(id)}
+		g.loop.enqueueMessage(box, func(f *frame) { f.ProgressRequests = append(f.ProgressRequests, q) }, 32)
 	}
 }
 
-// tellComplete says to a shard's leader whether the replica here has every chunk.
-func (l *loop) tellComplete(rep *replica) {
+// progressReport says to a shard's leader whether the replica here has every chunk.
+func (l *raftLoop) reportProgressToLeader(rep *replica) {
 	g := l.groupOf(rep)
-	if g == nil || g.leads() || g.leaderBox() == "" {
+	if g == nil || g.isLeader() || g.leaderBox() == "" {
 		return
 	}
-	g.answerComplete(g.leaderBox(), false)
+	g.sendProgress(g.leaderBox(), false)
 }
 
-func (g *group) answerComplete(to ident.BoxID, withSum bool) {
-	t := tellComplete{Shard: g.shard, From: g.id, Busy: g.intake != noSnapshot, Applied: g.rep.Applied()}
+func (g *raftGroup) sendProgress(to ident.BoxID, withChecksum bool) {
+	t := progressReport{Shard: g.shard, From: g.id, ReceivingSnapshot: g.snapshotPhase != snapshotNone, Applied: g.rep.AppliedIndex()}
 	if g.rep.failure() == nil {
 		t.CompleteTo = g.rep.missing.completeTo(t.Applied) // Applied was read before: a later entry may want more
 	}
-	if withSum {
-		t.Sum = g.sumAt(t.Applied)
+	if withChecksum {
+		t.Checksum = g.checksumAt(t.Applied)
 	}
-	g.loop.post(to, func(f *frame) { f.Tell = append(f.Tell, t) }, 32)
+	g.loop.enqueueMessage(to, func(f *frame) { f.ProgressReports = append(f.ProgressReports, t) }, 32)
 }
 
-// hearComplete notes it. Of a snapshot it says whether that has arrived, or was never
+// handleProgress notes it. Of a snapshot it says whether that has arrived, or was never
 // heard of: raft itself would wait for ever for an answer that was lost, or for the
 // answer to a message that was.
-func (g *group) hearComplete(t tellComplete) {
-	g.complete[t.From] = completeness{min(t.CompleteTo, t.Applied), t.Applied}
-	g.hearSum(t.From, t.Sum)
-	since, sending := g.sending[t.From]
-	pr, ok := g.rn.Status().Progress[uint64(t.From)]
-	if !sending || !ok || t.Busy {
+func (g *raftGroup) handleProgress(t progressReport) {
+	g.chunkProgress[t.From] = chunkProgress{min(t.CompleteTo, t.Applied), t.Applied}
+	g.compareChecksum(t.From, t.Checksum)
+	since, sending := g.snapshotsInFlight[t.From]
+	pr, ok := g.rawNode.Status().Progress[uint64(t.From)]
+	if !sending || !ok || t.ReceivingSnapshot {
 		return
 	}
-	if t.Applied >= pr.PendingSnapshot || g.now().Sub(since) > snapshotUnheard {
-		g.hearLost(lostPart{g.shard, t.From})
+	if t.Applied >= pr.PendingSnapshot || g.now().Sub(since) > snapshotStartTimeout {
+		g.handleSnapshotFailure(snapshotFailure{g.shard, t.From})
 	}
 }
 
-// forgetComplete is told of a box that has restarted: it must say again what it has.
-func (l *loop) forgetComplete(box ident.BoxID) {
+// forgetProgress is told of a box that has restarted: it must say again what it has.
+func (l *raftLoop) forgetProgress(box ident.BoxID) {
 	for _, g := range l.groups {
-		delete(g.complete, g.mem.ReplicaOf(box))
-		delete(g.like, g.mem.ReplicaOf(box))
+		delete(g.chunkProgress, g.membership.ReplicaOnBox(box))
+		delete(g.comparisons, g.membership.ReplicaOnBox(box))
 	}
 }

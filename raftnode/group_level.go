@@ -9,81 +9,81 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// Only a SetBox raises the circle's level, and at level 1 Apply must stay as old boxes have it. So the rest is the
+// Only a SetBoxSettings raises the circle's level, and at level 1 Apply must stay as old boxes have it. So the rest is the
 // leader's: it alone can know the state that an entry will meet, and say settings again without undoing a change.
 // All of this is on the loop.
 
-var errUnapplied = errors.New("what the boxes read is not settled")
+var errBoxLevelsUnconfirmed = errors.New("what the boxes read is not settled")
 
-// raiseLevel has the level rise once the last old box has left.
-func (l *loop) raiseLevel() {
+// raiseLevelIfReady has the level rise once the last old box has left.
+func (l *raftLoop) raiseLevelIfReady() {
 	g := l.groups[ident.CircleShard]
-	if g == nil || !g.leads() || !g.allApplied() {
+	if g == nil || !g.isLeader() || !g.isFullyApplied() {
 		return
 	}
-	var again circlestate.SetBox
-	var ripe, mixed bool
-	err := l.circle.Directory(func(v circlestate.View) error {
-		again.Settings = v.BoxSettings(l.cfg.Box)
-		mixed = again.Settings.Reads > v.Level() && v.Roster().Active(l.cfg.Box)
-		ripe = mixed && v.Ripe()
+	var resubmit circlestate.SetBoxSettings
+	var ready, readsHigher bool
+	err := l.circle.ViewCircleState(func(v circlestate.View) error {
+		resubmit.Settings = v.BoxSettings(l.cfg.Box)
+		readsHigher = resubmit.Settings.SupportedLevel > v.Level() && v.Roster().IsActive(l.cfg.Box)
+		ready = readsHigher && v.CanRaiseLevel()
 		return nil
 	})
-	if err == nil && mixed && g.withoutDoubt() && ripe {
-		c := circlestate.Command{By: l.cfg.Box, SetBox: &again}
+	if err == nil && readsHigher && g.confirmBoxLevels() && ready {
+		c := circlestate.Command{Proposer: l.cfg.Box, SetBoxSettings: &resubmit}
 		rand.Read(c.ID[:])
-		g.saySettings(c)
+		g.proposeSettings(c)
 	}
 }
 
-// mayPropose keeps a command out of the log that a box could not read, whatever its proposer took the level to be.
+// checkCommandLevel keeps a command out of the log that a box could not read, whatever its proposer took the level to be.
 // One that may raise the level waits until it is sure what all boxes read.
-func (g *group) mayPropose(body []byte) error {
+func (g *raftGroup) checkCommandLevel(body []byte) error {
 	c, err := circlestate.DecodeCommand(body)
 	switch level := g.circle.Level(); {
 	case err != nil:
 		return err
-	case c.Level() > level:
-		return ErrOldBox
-	case level == 1 && c.SetBox != nil && c.SetBox.Settings.Reads > 1 && !(g.allApplied() && g.withoutDoubt()):
-		return errUnapplied
+	case c.RequiredLevel() > level:
+		return ErrOutdatedBox
+	case level == 1 && c.SetBoxSettings != nil && c.SetBoxSettings.Settings.SupportedLevel > 1 && !(g.isFullyApplied() && g.confirmBoxLevels()):
+		return errBoxLevelsUnconfirmed
 	}
 	return nil
 }
 
-// allApplied reports whether the state here is that which the leader's next entry will meet.
-func (g *group) allApplied() bool {
+// isFullyApplied reports whether the state here is that which the leader's next entry will meet.
+func (g *raftGroup) isFullyApplied() bool {
 	if g.dirty {
-		g.ready() // tail does not count what was proposed a moment ago
+		g.processReady() // tail does not count what was proposed a moment ago
 	}
-	return g.rep.failure() == nil && g.rep.Applied() >= g.tail
+	return g.rep.failure() == nil && g.rep.AppliedIndex() >= g.lastIndex
 }
 
-// withoutDoubt reports whether no box counts with what it read before it was admitted again, and else sees to that.
-func (g *group) withoutDoubt() bool {
-	var doubts []circlestate.Command
-	err := g.circle.Directory(func(v circlestate.View) error {
-		doubts = v.Doubts()
+// confirmBoxLevels reports whether no box counts with what it read before it was admitted again, and else sees to that.
+func (g *raftGroup) confirmBoxLevels() bool {
+	var resets []circlestate.Command
+	err := g.circle.ViewCircleState(func(v circlestate.View) error {
+		resets = v.LevelResetCommands()
 		return v.Err()
 	})
 	if err != nil {
 		return false
 	}
-	for _, c := range doubts {
-		g.saySettings(c)
+	for _, c := range resets {
+		g.proposeSettings(c)
 	}
-	return len(doubts) == 0
+	return len(resets) == 0
 }
 
-// saySettings proposes a SetBox that nobody waits for: what is lost is said again at a later beat.
-func (g *group) saySettings(c circlestate.Command) {
-	c.Time = max(g.now().UnixMilli(), c.SetBox.Settings.Updating) // never refused, whatever clock set Updating
+// proposeSettings proposes a SetBoxSettings that nobody waits for: what is lost is said again at a later beat.
+func (g *raftGroup) proposeSettings(c circlestate.Command) {
+	c.Time = max(g.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // never refused, whatever clock set Updating
 	b, err := circlestate.EncodeCommand(c)
 	if err == nil {
-		g.touch()
-		err = g.rn.Propose(entry.Entry{Kind: entry.Command, Body: b}.Encode())
+		g.wake()
+		err = g.rawNode.Propose(entry.Entry{Kind: entry.KindCommand, Body: b}.Encode())
 	}
 	if err != nil {
-		g.log.Debug("settings not said again", "box", c.By.Short(), "err", err)
+		g.log.Debug("settings not said again", "box", c.Proposer.Short(), "err", err)
 	}
 }

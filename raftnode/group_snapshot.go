@@ -26,26 +26,26 @@ type snapshotRef struct {
 	Hash [32]byte    `cbor:"4,keyasint"` // SHA-256 of the file
 }
 
-// ownSnapshot is a copy of the state that other boxes may fetch.
-type ownSnapshot struct {
-	meta *pb.SnapshotMetadata
-	ref  snapshotRef
-	path string
-	made time.Time
+// localSnapshot is a copy of the state that other boxes may fetch.
+type localSnapshot struct {
+	meta      *pb.SnapshotMetadata
+	ref       snapshotRef
+	path      string
+	createdAt time.Time
 }
 
-// ownSnapshot gives raft the last copy of the state, or has one made and says
+// localSnapshot gives raft the last copy of the state, or has one made and says
 // that it is not there yet; raft asks again. A copy from before the last change of
 // membership is of no use to a replica that the change added: raft ignores it.
-func (r *replica) ownSnapshot() (*pb.Snapshot, error) {
+func (r *replica) snapshotForRaft() (*pb.Snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s := r.snapshot; s != nil && r.now().Sub(s.made) < snapshotHold && proto.Equal(s.meta.GetConfState(), r.Members().Conf) {
+	if s := r.snapshot; s != nil && r.now().Sub(s.createdAt) < snapshotMaxAge && proto.Equal(s.meta.GetConfState(), r.Members().RaftConf) {
 		return &pb.Snapshot{Metadata: s.meta, Data: wire.MustMarshal(s.ref)}, nil
 	}
-	if !r.making {
-		r.making = true
-		r.work.put(r.makeSnapshot)
+	if !r.snapshotInProgress {
+		r.snapshotInProgress = true
+		r.applyQueue.put(r.makeSnapshot)
 	}
 	return nil, raft.ErrSnapshotTemporarilyUnavailable
 }
@@ -55,71 +55,71 @@ func (r *replica) makeSnapshot() {
 	s, err := r.copyState(r.Replica, r.Path)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.making = false
+	r.snapshotInProgress = false
 	if err != nil {
 		r.log.Warn("make snapshot", "shard", r.Shard, "err", err)
 		return
 	}
 	if old := r.snapshot; old != nil && old.path != s.path {
-		r.withdraw(old)
+		r.withdrawSnapshot(old)
 	}
 	r.snapshot = s
-	r.exchange.Offer(s.ref.Name, s.path)
+	r.chunkSync.OfferFile(s.ref.Name, s.path)
 }
 
 // copyState copies a state into a file whose name begins with base.
-func (r *replica) copyState(of *replicadir.Replica, base string) (*ownSnapshot, error) {
-	path := fmt.Sprintf("%s%s%d", base, statedir.DotSnapshot, of.Applied())
-	c, err := of.State.Copy(path)
+func (r *replica) copyState(source *replicadir.Replica, prefix string) (*localSnapshot, error) {
+	path := fmt.Sprintf("%s%s%d", prefix, statedir.SuffixSnapshot, source.AppliedIndex())
+	c, err := source.State.WriteSnapshot(path)
 	if err != nil {
 		return nil, err
 	}
-	return &ownSnapshot{
+	return &localSnapshot{
 		meta: &pb.SnapshotMetadata{
-			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: of.Members().Conf,
+			Index: proto.Uint64(c.Index), Term: proto.Uint64(c.Term), ConfState: source.Members().RaftConf,
 		},
-		ref:  snapshotRef{r.cfg.Box, fmt.Sprintf("%s-%d", r.Shard, c.Index), c.Size, c.Hash},
-		path: path,
-		made: r.now(),
+		ref:       snapshotRef{r.cfg.Box, fmt.Sprintf("%s-%d", r.Shard, c.Index), c.Size, c.Hash},
+		path:      path,
+		createdAt: r.now(),
 	}, nil
 }
 
-// dropSnapshot forgets a copy that nobody fetched for long. One that is on its way
+// expireSnapshots forgets a copy that nobody fetched for long. One that is on its way
 // stays, and is the one that others get: their way may be long too.
-func (r *replica) dropSnapshot(sending bool) {
+func (r *replica) expireSnapshots(sending bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e := r.endCopy; e != nil && r.now().Sub(e.made) > snapshotPatience {
-		r.withdraw(e)
-		r.endCopy = nil
+	if e := r.logEndSnapshot; e != nil && r.now().Sub(e.createdAt) > snapshotFetchTimeout {
+		r.withdrawSnapshot(e)
+		r.logEndSnapshot = nil
 	}
 	s := r.snapshot
 	switch {
 	case s == nil:
 	case sending:
-		s.made = r.now()
-	case r.now().Sub(s.made) > 5*snapshotHold:
-		r.withdraw(s)
+		s.createdAt = r.now()
+	case r.now().Sub(s.createdAt) > 5*snapshotMaxAge:
+		r.withdrawSnapshot(s)
 		r.snapshot = nil
 	}
 }
 
-func (r *replica) withdraw(s *ownSnapshot) {
-	r.exchange.Withdraw(s.ref.Name)
+func (r *replica) withdrawSnapshot(s *localSnapshot) {
+	r.chunkSync.WithdrawFile(s.ref.Name)
 	os.Remove(s.path)
 }
 
 // fetchSnapshot brings the state that a snapshot message names, then hands the
 // message to raft. One at a time; a partial file is continued by the next try.
-func (g *group) fetchSnapshot(from ident.BoxID, m *pb.Message) {
-	switch f := &g.fetch; {
-	case g.intake == installing:
-		g.tellLost(from) // else its raft would wait for an answer
+func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
+	switch f := &g.snapshotFetch; {
+	case g.snapshotPhase == snapshotInstalling:
+		g.sendSnapshotFailure(from) // else its raft would wait for an answer
 		return
-	case g.intake == noSnapshot:
+	case g.snapshotPhase == snapshotNone:
 	case f.from != from && m.GetTerm() > f.term: // a new leader; the old one may be gone in the middle
-		f.next = func() { g.fetchSnapshot(from, m) }
-		f.end()
+		f.startNext = func() { g.fetchSnapshot(from, m) }
+		f.cancel()
 		return
 	default:
 		return
@@ -129,36 +129,36 @@ func (g *group) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 		g.log.Warn("snapshot message", "shard", g.shard, "box", from.Short(), "err", err)
 		return
 	}
-	if m.GetSnapshot().GetMetadata().GetIndex() <= g.rep.Applied() {
-		g.stepForeign(from, m) // raft answers with what it has
+	if m.GetSnapshot().GetMetadata().GetIndex() <= g.rep.AppliedIndex() {
+		g.stepRemote(from, m) // raft answers with what it has
 		return
 	}
-	ctx, end := context.WithCancel(g.lifetime)
-	move(&g.intake, fetching)
-	g.fetch = fetch{from: from, term: m.GetTerm(), end: end}
-	dst := g.rep.receivedPath(m.GetSnapshot().GetMetadata().GetIndex())
+	ctx, cancel := context.WithCancel(g.lifetime)
+	transition(&g.snapshotPhase, snapshotFetching)
+	g.snapshotFetch = snapshotFetch{from: from, term: m.GetTerm(), cancel: cancel}
+	dst := g.rep.receivedSnapshotPath(m.GetSnapshot().GetMetadata().GetIndex())
 	g.spawn(func(context.Context) {
-		defer end()
-		g.rep.dropReceived(dst)
-		err := g.exchange.FetchFile(ctx, from, ref.Name, dst, ref.Size, ref.Hash)
+		defer cancel()
+		g.rep.removeReceivedSnapshots(dst)
+		err := g.chunkSync.FetchFile(ctx, from, ref.Name, dst, ref.Size, ref.Hash)
 		if err == nil {
-			err = g.rep.followedBy(dst)
+			err = g.rep.checkContainedIn(dst)
 		}
-		g.mail.put(func() { g.fetched(from, m, err) })
+		g.loopQueue.put(func() { g.onSnapshotFetched(from, m, err) })
 	})
 }
 
-// fetch is a snapshot on its way here.
-type fetch struct {
-	from ident.BoxID
-	term uint64
-	end  context.CancelFunc
-	next func() // to be fetched instead, from a newer leader; nil when there is none
+// snapshotFetch is a snapshot on its way here.
+type snapshotFetch struct {
+	from      ident.BoxID
+	term      uint64
+	cancel    context.CancelFunc
+	startNext func() // to be fetched instead, from a newer leader; nil when there is none
 }
 
-// dropReceived removes what came of earlier snapshots, all but the file at keep.
-func (r *replica) dropReceived(keep string) {
-	files, err := statedir.Glob(r.Path + statedir.DotReceived + "*")
+// removeReceivedSnapshots removes what came of earlier snapshots, all but the file at keep.
+func (r *replica) removeReceivedSnapshots(keep string) {
+	files, err := statedir.Glob(r.Path + statedir.SuffixReceivedSnapshot + "*")
 	if err != nil {
 		return
 	}
@@ -169,69 +169,69 @@ func (r *replica) dropReceived(keep string) {
 	}
 }
 
-func (g *group) fetched(from ident.BoxID, m *pb.Message, err error) {
-	next := g.fetch.next
-	move(&g.intake, noSnapshot)
-	if g.loop.groups[g.shard] != g || g.standing == parted {
+func (g *raftGroup) onSnapshotFetched(from ident.BoxID, m *pb.Message, err error) {
+	next := g.snapshotFetch.startNext
+	transition(&g.snapshotPhase, snapshotNone)
+	if g.loop.groups[g.shard] != g || g.memberStatus == statusDiverged {
 		return
 	}
 	if next != nil {
 		next()
 		return
 	}
-	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errParted) && index > g.rep.Applied() {
-		_ = os.Rename(g.rep.receivedPath(index), g.folder.ShardPath(g.shard, statedir.DotTheirs)) // else it comes once more
-		g.on.parted(g, from, m.GetTerm(), index)
+	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errDiverged) && index > g.rep.AppliedIndex() {
+		_ = os.Rename(g.rep.receivedSnapshotPath(index), g.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // else it comes once more
+		g.hooks.onDiverged(g, from, m.GetTerm(), index)
 	}
 	if err == nil {
-		g.stepForeign(from, m)
-		g.ready()
-		if g.intake == installing || g.rep.Applied() >= m.GetSnapshot().GetMetadata().GetIndex() {
+		g.stepRemote(from, m)
+		g.processReady()
+		if g.snapshotPhase == snapshotInstalling || g.rep.AppliedIndex() >= m.GetSnapshot().GetMetadata().GetIndex() {
 			return
 		}
 		err = errors.New("raft has no use for it")
 	}
 	g.log.Info("snapshot did not help", "shard", g.shard, "box", from.Short(), "err", err)
-	g.tellLost(from)
+	g.sendSnapshotFailure(from)
 }
 
-// tellLost has the sender of a snapshot begin anew.
-func (g *group) tellLost(to ident.BoxID) {
-	lost := lostPart{g.shard, g.id}
-	g.loop.post(to, func(f *frame) { f.Lost = append(f.Lost, lost) }, 32)
+// sendSnapshotFailure has the sender of a snapshot begin anew.
+func (g *raftGroup) sendSnapshotFailure(to ident.BoxID) {
+	lost := snapshotFailure{g.shard, g.id}
+	g.loop.enqueueMessage(to, func(f *frame) { f.SnapshotFailures = append(f.SnapshotFailures, lost) }, 32)
 }
 
-// hearLost lets raft try again.
-func (g *group) hearLost(l lostPart) {
-	delete(g.sending, l.From)
-	g.rn.ReportSnapshot(uint64(l.From), raft.SnapshotFailure)
-	g.look()
+// handleSnapshotFailure lets raft try again.
+func (g *raftGroup) handleSnapshotFailure(l snapshotFailure) {
+	delete(g.snapshotsInFlight, l.From)
+	g.rawNode.ReportSnapshot(uint64(l.From), raft.SnapshotFailure)
+	g.markDirty()
 }
 
-// followSnapshots ends the sending of those that arrived, and gives up on those
+// checkSnapshotsInFlight ends the sending of those that arrived, and gives up on those
 // of which nothing was heard: their box may have restarted in the middle.
-func (g *group) followSnapshots() {
-	if len(g.sending) == 0 {
+func (g *raftGroup) checkSnapshotsInFlight() {
+	if len(g.snapshotsInFlight) == 0 {
 		return
 	}
-	progress := g.rn.Status().Progress
-	for id, since := range g.sending {
+	progress := g.rawNode.Status().Progress
+	for id, since := range g.snapshotsInFlight {
 		pr, ok := progress[uint64(id)]
 		switch {
 		case !ok || pr.PendingSnapshot == 0:
-			delete(g.sending, id)
-		case !g.loop.beats.alive(g.boxOf(id)) || g.now().Sub(since) > snapshotPatience:
-			g.hearLost(lostPart{g.shard, id})
+			delete(g.snapshotsInFlight, id)
+		case !g.loop.heartbeats.isOnline(g.boxOf(id)) || g.now().Sub(since) > snapshotFetchTimeout:
+			g.handleSnapshotFailure(snapshotFailure{g.shard, id})
 		}
 	}
 }
 
-// resendTo begins anew the snapshots under way to a box that is new, back or
+// restartSnapshotsTo begins anew the snapshots under way to a box that is new, back or
 // restarted: what it had of them may be gone, and raft would wait for its answer.
-func (l *loop) resendTo(box ident.BoxID) {
+func (l *raftLoop) restartSnapshotsTo(box ident.BoxID) {
 	for _, g := range l.groups {
-		if id := g.mem.ReplicaOf(box); id != 0 && !g.sending[id].IsZero() {
-			g.hearLost(lostPart{g.shard, id})
+		if id := g.membership.ReplicaOnBox(box); id != 0 && !g.snapshotsInFlight[id].IsZero() {
+			g.handleSnapshotFailure(snapshotFailure{g.shard, id})
 		}
 	}
 }

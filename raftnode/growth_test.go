@@ -17,48 +17,48 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// listener calls a function with everything that is logged.
-type listener struct {
+// callbackLogHandler calls a function with everything that is logged.
+type callbackLogHandler struct {
 	slog.Handler
-	heard func(line string)
+	onLogLine func(line string)
 }
 
-func (l listener) Enabled(context.Context, slog.Level) bool { return true }
-func (l listener) WithAttrs([]slog.Attr) slog.Handler       { return l }
-func (l listener) WithGroup(string) slog.Handler            { return l }
-func (l listener) Handle(_ context.Context, r slog.Record) error {
+func (l callbackLogHandler) Enabled(context.Context, slog.Level) bool { return true }
+func (l callbackLogHandler) WithAttrs([]slog.Attr) slog.Handler       { return l }
+func (l callbackLogHandler) WithGroup(string) slog.Handler            { return l }
+func (l callbackLogHandler) Handle(_ context.Context, r slog.Record) error {
 	line := r.Message
 	r.Attrs(func(a slog.Attr) bool {
 		line += fmt.Sprintf(" %s=%v", a.Key, a.Value)
 		return true
 	})
-	l.heard(line)
+	l.onLogLine(line)
 	return nil
 }
 
 // The second house is cut off at the very moment when it begins to vote: what was
 // on its way then is in one house, and no answer may say two.
-func TestNothingIsKeptTwiceBecauseAHouseBeginsToVote(t *testing.T) {
+func TestPromotion_DoesNotOverstateDurability(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *raftnodetest.Circle
 		var other, space atomic.Value
 		var cut atomic.Bool
-		heard := func(line string) {
+		onLogLine := func(line string) {
 			if sp, ok := space.Load().(string); ok && strings.HasPrefix(line, "conf change proposed") &&
 				strings.Contains(line, "shard="+sp) && strings.Contains(line, "change=v") {
 				cut.Store(true)
 				c.Mesh.Partition([]ident.BoxID{other.Load().(ident.BoxID)})
 			}
 		}
-		c = raftnodetest.New(t, raftnodetest.Config{Seed: 1, PromoteAfter: 20 * time.Second, Logger: slog.New(listener{heard: heard})})
+		c = raftnodetest.New(t, raftnodetest.Config{Seed: 1, SecondVoterDelay: 20 * time.Second, Logger: slog.New(callbackLogHandler{onLogLine: onLogLine})})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		a, err := c.Add(ctx, "a", "a house")
+		a, err := c.AddBox(ctx, "a", "a house")
 		if err != nil {
 			t.Fatal(err)
 		}
-		sp := newSpace(t, ctx, c, 1)
-		b, err := c.Add(ctx, "b", "b house")
+		sp := createSpace(t, ctx, c, 1)
+		b, err := c.AddBox(ctx, "b", "b house")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,9 +71,9 @@ func TestNothingIsKeptTwiceBecauseAHouseBeginsToVote(t *testing.T) {
 			wg.Go(func() {
 				for k := 0; time.Now().Before(end); k++ {
 					op := catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("%d-%d", i, k)}
-					out, kept, err := a.Node.Space(sp).Write(ctx, a.Account, op, 0)
-					if err != nil || kept > 1 {
-						t.Errorf("write %s: kept in %d houses (%v), index %d", op.Name, kept, err, out.Index)
+					out, copies, err := a.Node.Space(sp).Write(ctx, a.Account, op, 0)
+					if err != nil || copies > 1 {
+						t.Errorf("write %s: kept in %d houses (%v), index %d", op.Name, copies, err, out.Index)
 						return
 					}
 					writes.Add(1)
@@ -93,11 +93,11 @@ func TestNothingIsKeptTwiceBecauseAHouseBeginsToVote(t *testing.T) {
 
 // A house becomes a voter although people write hundreds of times a second: there
 // is never a moment in which it has every entry.
-func TestAHouseBeginsToVoteUnderLoad(t *testing.T) {
-	inCircleOf(t, raftnodetest.Config{Seed: 2}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 2)
-		sp := newSpace(t, ctx, c, 2)
-		c.Mesh.SetLinks(transport.Link{Latency: 60 * time.Millisecond})
+func TestPromotion_SucceedsUnderLoad(t *testing.T) {
+	withCircleConfig(t, raftnodetest.Config{Seed: 2}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+		sp := createSpace(t, ctx, c, 2)
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 60 * time.Millisecond})
 		var stop atomic.Bool
 		var writes atomic.Int64
 		var wg sync.WaitGroup
@@ -115,10 +115,10 @@ func TestAHouseBeginsToVoteUnderLoad(t *testing.T) {
 			})
 		}
 		began := time.Now()
-		if _, err := c.Add(ctx, "c", "c house"); err != nil {
+		if _, err := c.AddBox(ctx, "c", "c house"); err != nil {
 			t.Fatal(err)
 		}
-		waitVoters(t, ctx, c, sp, 3)
+		waitForVoterCount(t, ctx, c, sp, 3)
 		rate := float64(writes.Load()) / time.Since(began).Seconds()
 		t.Logf("voted after %v, under %.0f writes a second", time.Since(began), rate)
 		stop.Store(true)
@@ -131,21 +131,21 @@ func TestAHouseBeginsToVoteUnderLoad(t *testing.T) {
 
 // Three houses decide together from their first minute: when the first one burns, the others go on
 // without anybody's hand. Two wait, since each would then need the other.
-func TestThreeHousesDoNotWait(t *testing.T) {
-	young := raftnodetest.Config{PromoteAfter: 1000 * time.Hour}
-	inCircleOf(t, young, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+func TestPromotion_ImmediateWithThreeHouses(t *testing.T) {
+	noTimedPromotion := raftnodetest.Config{SecondVoterDelay: 1000 * time.Hour}
+	withCircleConfig(t, noTimedPromotion, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		time.Sleep(time.Minute)
-		if ok, err := c.Voters(ctx, ident.CircleShard, "a"); err != nil || !ok {
+		if ok, err := c.HasVoters(ctx, ident.CircleShard, "a"); err != nil || !ok {
 			t.Errorf("the second house votes already, %v", err)
 		}
 	})
-	inCircleOf(t, young, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+	withCircleConfig(t, noTimedPromotion, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		time.Sleep(time.Minute)
-		if err := c.Box("a").Burn(); err != nil {
+		if err := c.Box("a").Destroy(); err != nil {
 			t.Fatal(err)
 		}
-		until(t, ctx, "the others decide", func() bool {
-			ok, err := c.Led(ctx, ident.CircleShard, "b", "c")
+		waitUntil(t, ctx, "the others decide", func() bool {
+			ok, err := c.AgreeOnLeader(ctx, ident.CircleShard, "b", "c")
 			return ok && err == nil
 		})
 	})

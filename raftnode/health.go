@@ -11,105 +11,105 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// health is what has gone wrong at this box since its start, and what was made good.
-type health struct {
+// healthTracker is what has gone wrong at this box since its start, and what was made good.
+type healthTracker struct {
 	log *slog.Logger
 
-	mu       sync.Mutex // guards what follows
-	troubles map[ident.ShardID]error
-	mends    map[ident.ShardID]mends
-	branches map[ident.ShardID]entry.Position // the furthest end of any, also of those that are home
-	damaged  []DamagedJournal
+	mu          sync.Mutex // guards what follows
+	shardErrors map[ident.ShardID]error
+	repairs     map[ident.ShardID]repairCounts
+	branchEnds  map[ident.ShardID]entry.Position // the furthest end of any, also of those that are home
+	quarantined []QuarantinedJournal
 }
 
-// ErrJournalDamaged says that a journal was damaged: what only this box had of the
+// ErrJournalCorrupt says that a journal was damaged: what only this box had of the
 // space may be lost. The file stays, under another name, until somebody gives it up.
-var ErrJournalDamaged = errors.New("the journal was damaged")
+var ErrJournalCorrupt = errors.New("the journal was damaged")
 
-// DamagedJournal is a journal that was damaged, or a branch on its way home, and is kept aside until GiveUpDamaged.
-type DamagedJournal struct {
-	Space ident.ShardID
-	File  string   // its name
-	Read  int      // writes that could be read; they are offered like all others
-	Lost  []string // see journal.Remains
+// QuarantinedJournal is a journal that was damaged, or a branch on its way home, and is kept aside until DiscardQuarantinedJournals.
+type QuarantinedJournal struct {
+	Space           ident.ShardID
+	File            string   // its name
+	RecoveredWrites int      // writes that could be read; they are offered like all others
+	LostNames       []string // see journal.SalvageResult
 
-	branch bool
+	inShardsDir bool
 }
 
-// mends counts the damage to one replica that was made good.
-type mends struct{ chunks, states, logs, salvaged, partings int }
+// repairCounts counts the damage to one replica that was made good.
+type repairCounts struct{ chunks, states, logs, salvaged, divergences int }
 
-// trouble remembers what went wrong with a shard's housekeeping, nil when it is over.
-func (h *health) trouble(shard ident.ShardID, err error) {
+// setError remembers what went wrong with a shard's housekeeping, nil when it is over.
+func (h *healthTracker) setError(shard ident.ShardID, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err == nil {
-		delete(h.troubles, shard)
+		delete(h.shardErrors, shard)
 		return
 	}
 	h.log.Warn("housekeeping", "shard", shard, "err", err)
-	h.troubles[shard] = err
+	h.shardErrors[shard] = err
 }
 
-// overcome forgets a trouble of one kind.
-func (h *health) overcome(shard ident.ShardID, kind error) {
+// clearErrorIfIs forgets a trouble of one kind.
+func (h *healthTracker) clearErrorIfIs(shard ident.ShardID, kind error) {
 	h.mu.Lock()
-	known := h.troubles[shard]
+	known := h.shardErrors[shard]
 	h.mu.Unlock()
 	if errors.Is(known, kind) {
-		h.trouble(shard, nil)
+		h.setError(shard, nil)
 	}
 }
 
-// mended notes damage that was made good from another house.
-func (h *health) mended(shard ident.ShardID, more mends) {
+// recordRepairs notes damage that was made good from another house.
+func (h *healthTracker) recordRepairs(shard ident.ShardID, more repairCounts) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	m := h.mends[shard]
-	h.mends[shard] = mends{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvaged + more.salvaged, m.partings + more.partings}
+	m := h.repairs[shard]
+	h.repairs[shard] = repairCounts{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvaged + more.salvaged, m.divergences + more.divergences}
 }
 
-// Damaged is Node.Damaged.
-func (h *health) Damaged() []DamagedJournal {
+// QuarantinedJournals is Node.QuarantinedJournals.
+func (h *healthTracker) QuarantinedJournals() []QuarantinedJournal {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Clone(h.damaged)
+	return slices.Clone(h.quarantined)
 }
 
-// keptAside notes a damaged file, in the place of what was known of it.
-func (h *health) keptAside(d DamagedJournal) {
+// addQuarantined notes a damaged file, in the place of what was known of it.
+func (h *healthTracker) addQuarantined(d QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.damaged = append(slices.DeleteFunc(h.damaged, d.sameFile), d)
+	h.quarantined = append(slices.DeleteFunc(h.quarantined, d.isSameFile), d)
 }
 
-// givenUp forgets it.
-func (h *health) givenUp(d DamagedJournal) {
+// removeQuarantined forgets it.
+func (h *healthTracker) removeQuarantined(d QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.damaged = slices.DeleteFunc(h.damaged, d.sameFile)
+	h.quarantined = slices.DeleteFunc(h.quarantined, d.isSameFile)
 }
 
-func (d DamagedJournal) sameFile(o DamagedJournal) bool { return d.File == o.File }
+func (d QuarantinedJournal) isSameFile(o QuarantinedJournal) bool { return d.File == o.File }
 
-// branched notes where a branch ends.
-func (h *health) branched(shard ident.ShardID, end entry.Position) {
+// recordBranchEnd notes where a branch ends.
+func (h *healthTracker) recordBranchEnd(shard ident.ShardID, end entry.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if end.Reaches(h.branches[shard]) {
-		h.branches[shard] = end
+	if end.IsAtLeast(h.branchEnds[shard]) {
+		h.branchEnds[shard] = end
 	}
 }
 
-func (h *health) branchEnd(shard ident.ShardID) entry.Position {
+func (h *healthTracker) branchEnd(shard ident.ShardID) entry.Position {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.branches[shard]
+	return h.branchEnds[shard]
 }
 
 // report returns copies of all that is known.
-func (h *health) report() (map[ident.ShardID]error, map[ident.ShardID]mends, []DamagedJournal) {
+func (h *healthTracker) report() (map[ident.ShardID]error, map[ident.ShardID]repairCounts, []QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return maps.Clone(h.troubles), maps.Clone(h.mends), slices.Clone(h.damaged)
+	return maps.Clone(h.shardErrors), maps.Clone(h.repairs), slices.Clone(h.quarantined)
 }

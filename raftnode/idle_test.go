@@ -10,20 +10,20 @@ import (
 )
 
 // Rule: at a box where nothing happens, each part looks once a minute.
-func TestAnIdleBoxRests(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitAllVote(t, ctx, c.All(), ident.CircleShard)
-		allDone(t, c.Rise(ctx, 2))
-		mustPut(t, ctx, c.Box("b"), newSpace(t, ctx, c, 3), "photo", pattern(100_000))
+func TestIdleBox_PollsOncePerMinute(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
+		mustSucceed(t, c.RaiseLevel(ctx, 2))
+		mustPut(t, ctx, c.Box("b"), createSpace(t, ctx, c, 3), "photo", patternBytes(100_000))
 		time.Sleep(2 * time.Minute)
 		before := map[string]int64{}
-		for _, b := range c.All() {
-			before[b.Name] = b.Node.Looks()
+		for _, b := range c.AllBoxes() {
+			before[b.Name] = b.Node.BackgroundPollCount()
 		}
 		time.Sleep(2 * time.Minute)
-		for _, b := range c.All() {
-			if looks := b.Node.Looks() - before[b.Name]; looks > 20 {
-				t.Errorf("%s looked %d times in two minutes", b.Name, looks)
+		for _, b := range c.AllBoxes() {
+			if polls := b.Node.BackgroundPollCount() - before[b.Name]; polls > 20 {
+				t.Errorf("%s looked %d times in two minutes", b.Name, polls)
 			}
 		}
 	})

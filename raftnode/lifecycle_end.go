@@ -16,103 +16,103 @@ import (
 // A replica ends in one way, whatever the reason: its group goes; what that gave to the log and to the applier is done; the
 // applier does the last steps; and the files are opened again as a new replica, or the box holds the shard no more.
 
-// fate is what becomes of the files of a replica that ends.
-type fate int
+// fileDisposition is what becomes of the files of a replica that ends.
+type fileDisposition int
 
 const (
-	reopened fate = iota // they are those of the next replica
-	retired              // the state becomes a branch
-	removed              // they go; there are no steps, and the next replica may begin at once
+	dispositionReopen fileDisposition = iota // they are those of the next replica
+	dispositionBranch                        // the state becomes a branch
+	dispositionDelete                        // they go; there are no steps, and the next replica may begin at once
 )
 
-// exit says how a replica ends. The zero value opens it again as it is.
-type exit struct {
-	fate  fate
-	steps func() error    // on its files; nil: none
-	as    ident.ReplicaID // the number that the steps give them; zero: the same
-	then  func(error)     // is told how it went, on the loop; nil: nobody is
+// endOptions says how a replica ends. The zero value opens it again as it is.
+type endOptions struct {
+	disposition fileDisposition
+	steps       func() error    // on its files; nil: none
+	newID       ident.ReplicaID // the number that the steps give them; zero: the same
+	onDone      func(error)     // is told how it went, on the loop; nil: nobody is
 
 	// Where a step fails, the replica is opened again after a while, and whatever ended it does so again.
-	retryAfter time.Duration // zero: retrySlow
-	fatal      bool          // the box stops instead, and its next start goes on
+	retryDelay  time.Duration // zero: slowRetryDelay
+	stopOnError bool          // the box stops instead, and its next start goes on
 }
 
-var errEnding = errors.New("the replica never began, or is ending already")
+var errReplicaNotActive = errors.New("the replica never began, or is ending already")
 
-// errUnhealed marks the trouble of a step that is tried again: the disk may be full.
-var errUnhealed = errors.New("not healed yet")
+// errNotRepaired marks the trouble of a step that is tried again: the disk may be full.
+var errNotRepaired = errors.New("not healed yet")
 
-// end ends a replica; on the loop.
-func (lc *lifecycle) end(rep *replica, e exit) {
-	if e.then == nil {
-		e.then = func(error) {}
+// endReplica ends a replica; on the loop.
+func (lc *replicaLifecycle) endReplica(rep *replica, e endOptions) {
+	if e.onDone == nil {
+		e.onDone = func(error) {}
 	}
-	switch phase := rep.in(); {
-	case phase == opened || phase == ending || phase == ended:
-		e.then(errEnding)
+	switch phase := rep.currentPhase(); {
+	case phase == phaseOpened || phase == phaseEnding || phase == phaseEnded:
+		e.onDone(errReplicaNotActive)
 		return
-	case phase.waits():
-		lc.spawn(rep.run) // it has no applier yet
+	case phase.needsRepair():
+		lc.spawn(rep.runApplier) // it has no applier yet
 	}
 	delete(lc.loop.groups, rep.Shard)
-	rep.enter(ending)
-	if e.fate == removed {
+	rep.setPhase(phaseEnding)
+	if e.disposition == dispositionDelete {
 		lc.remove(rep)
-		e.then(nil)
+		e.onDone(nil)
 		return
 	}
-	lc.cfg.Log.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
-		rep.work.put(func() { lc.lastSteps(rep, e) })
+	lc.cfg.RaftLog.Submit(raftlog.Write{Shard: rep.Shard, Done: func(error) {
+		rep.applyQueue.put(func() { lc.runFinalSteps(rep, e) })
 	}})
 }
 
-// lastSteps is the applier's part.
-func (lc *lifecycle) lastSteps(rep *replica, e exit) {
+// runFinalSteps is the applier's part.
+func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endOptions) {
 	var err error
 	if e.steps != nil {
 		err = e.steps()
 	}
-	next := cmp.Or(e.as, rep.ID)
+	next := cmp.Or(e.newID, rep.ID)
 	switch {
-	case err != nil && e.fatal:
-		lc.mail.put(func() {
+	case err != nil && e.stopOnError:
+		lc.loopQueue.put(func() {
 			lc.loop.stopWith(fmt.Errorf("move shard %s to replica %d: %w", rep.Shard, next, err))
-			e.then(err)
+			e.onDone(err)
 		})
 	case err != nil: // the disk is full, perhaps
-		lc.health.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
-		lc.mail.put(func() { e.then(err) })
-		if replicadir.Exists(rep.Path) {
+		lc.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
+		lc.loopQueue.put(func() { e.onDone(err) })
+		if replicadir.FileExists(rep.Path) {
 			next = rep.ID
 		}
-		if pause(rep.life, cmp.Or(e.retryAfter, retrySlow)) { // readers go on meanwhile, unless a step has closed the state
-			lc.succeed(rep, next, func(error) {})
+		if sleepCtx(rep.replicaCtx, cmp.Or(e.retryDelay, slowRetryDelay)) { // readers go on meanwhile, unless a step has closed the state
+			lc.openSuccessor(rep, next, func(error) {})
 		}
-	case e.fate == retired:
-		lc.mail.put(func() { e.then(lc.retire(rep)) })
+	case e.disposition == dispositionBranch:
+		lc.loopQueue.put(func() { e.onDone(lc.convertToBranch(rep)) })
 	default:
-		lc.succeed(rep, next, e.then)
+		lc.openSuccessor(rep, next, e.onDone)
 	}
 }
 
-// succeed opens the replica that follows, as often as that takes, and has the loop put it in the place of rep. It is
+// openSuccessor opens the replica that follows, as often as that takes, and has the loop put it in the place of rep. It is
 // the applier's last work: to restore a state may take minutes.
-func (lc *lifecycle) succeed(rep *replica, id ident.ReplicaID, then func(error)) {
+func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDone func(error)) {
 	if err := rep.State.Close(); err != nil {
 		lc.log.Warn("close state", "shard", rep.Shard, "err", err)
 	}
-	for wait := time.Duration(0); pause(lc.lifetime, wait); {
-		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.Directory(func(circlestate.View) error { return nil }), kv.ErrClosed) {
-			wait = retryMin // a space is restored with the circle's records
+	for wait := time.Duration(0); sleepCtx(lc.lifetime, wait); {
+		if rep.Shard != ident.CircleShard && errors.Is(lc.circle.ViewCircleState(func(circlestate.View) error { return nil }), kv.ErrClosed) {
+			wait = minRetryDelay // a space is restored with the circle's records
 			continue
 		}
 		fresh, err := lc.open(rep.Shard, id)
 		if err != nil {
-			lc.health.trouble(rep.Shard, fmt.Errorf("%w: %w", errUnhealed, err))
-			wait = restoreRetry
+			lc.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
+			wait = restoreRetryDelay
 			continue
 		}
-		if await(lc.lifetime, lc.mail, func(done func(error)) { then(lc.replace(rep, fresh)); done(nil) }) != nil {
+		if callOnAndAwait(lc.lifetime, lc.loopQueue, func(done func(error)) { onDone(lc.replace(rep, fresh)); done(nil) }) != nil {
 			fresh.State.Close() // the loop has ended
 		}
 		return
@@ -120,51 +120,51 @@ func (lc *lifecycle) succeed(rep *replica, id ident.ReplicaID, then func(error))
 }
 
 // replace is on the loop.
-func (lc *lifecycle) replace(rep, fresh *replica) error {
+func (lc *replicaLifecycle) replace(rep, fresh *replica) error {
 	lc.replicas.put(fresh)
-	rep.enter(ended)
+	rep.setPhase(phaseEnded)
 	if err := lc.start(fresh); err != nil {
-		lc.health.trouble(rep.Shard, err)
+		lc.health.setError(rep.Shard, err)
 		return err
 	}
-	for _, over := range []error{errUnhealed, kv.ErrDamaged, kv.ErrClosed} {
-		lc.health.overcome(rep.Shard, over)
+	for _, resolved := range []error{errNotRepaired, kv.ErrDamaged, kv.ErrClosed} {
+		lc.health.clearErrorIfIs(rep.Shard, resolved)
 	}
-	rep.changed()
-	lc.on.follow() // what it said of the shard meanwhile was not done
+	rep.notifyChanged()
+	lc.hooks.reconcile() // what it said of the shard meanwhile was not done
 	return nil
 }
 
-// retire makes the state a branch; on the loop. Where that fails, the box stops.
-func (lc *lifecycle) retire(rep *replica) error {
-	if err := rep.Retire(); err != nil {
+// convertToBranch makes the state a branch; on the loop. Where that fails, the box stops.
+func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
+	if err := rep.ConvertToBranch(); err != nil {
 		lc.loop.stopWith(fmt.Errorf("make a branch of shard %s: %w", rep.Shard, err))
 		return err
 	}
 	lc.log.Info("old era put aside", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
 		if err := lc.branches.open(rep.BranchPath()); err != nil {
-			lc.health.trouble(rep.Shard, err)
+			lc.health.setError(rep.Shard, err)
 		}
 	})
-	lc.on.follow()
+	lc.hooks.reconcile()
 	return nil
 }
 
 // remove is on the loop.
-func (lc *lifecycle) remove(rep *replica) {
+func (lc *replicaLifecycle) remove(rep *replica) {
 	lc.log.Info("replica ends", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
-		if err := errors.Join(rep.State.Close(), rep.Remove(), rep.dropSieve()); err != nil {
+		if err := errors.Join(rep.State.Close(), rep.RemoveFiles(), rep.removeNameIndex()); err != nil {
 			lc.log.Warn("remove state", "shard", rep.Shard, "err", err)
 		}
 	})
 }
 
 // release forgets a replica and its log, and leaves the rest to its applier.
-func (lc *lifecycle) release(rep *replica, rest func()) {
+func (lc *replicaLifecycle) release(rep *replica, cleanup func()) {
 	lc.replicas.remove(rep.Shard)
-	lc.cfg.Log.Forget(rep.Shard)
-	rep.work.put(rest)
-	rep.enter(ended)
+	lc.cfg.RaftLog.DeleteShard(rep.Shard)
+	rep.applyQueue.put(cleanup)
+	rep.setPhase(phaseEnded)
 }

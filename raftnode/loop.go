@@ -8,123 +8,123 @@ import (
 	"redhen/provision/ident"
 )
 
-// loop drives all raft groups of the box, in one goroutine. Its fields and methods belong to that
+// raftLoop drives all raft groups of the box, in one goroutine. Its fields and methods belong to that
 // goroutine, but for receive and those that take a context: they go by mail.
-type loop struct {
-	*base
+type raftLoop struct {
+	*nodeCore
 
-	groups     map[ident.ShardID]*group
-	dirty      []*group               // those with something to do
-	unbegun    map[ident.ShardID]bool // replicas that could not be made: the disk was full, perhaps
-	frames     map[ident.BoxID]*frame // to be sent at the end of this turn
-	frameBytes map[ident.BoxID]int
-	beats      *beats
-	logWait    logWait
-	outside    outside
-	wishes     wishes
-	fatal      error
-	quit       bool
-	turn       atomic.Uint64 // tells the tries of readIndex apart
+	groups         map[ident.ShardID]*raftGroup
+	dirtyGroups    []*raftGroup           // those with something to do
+	failedCreates  map[ident.ShardID]bool // replicas that could not be made: the disk was full, perhaps
+	outgoingFrames map[ident.BoxID]*frame // to be sent at the end of this turn
+	frameBytes     map[ident.BoxID]int
+	heartbeats     *heartbeatTracker
+	logWatchdog    logWatchdog
+	departed       departedBoxes
+	placements     placementCache
+	fatalErr       error
+	quit           bool
+	readIndexSeq   atomic.Uint64 // tells the tries of readIndex apart
 }
 
-func newLoop(b *base) *loop {
-	l := &loop{
-		base: b, groups: map[ident.ShardID]*group{}, unbegun: map[ident.ShardID]bool{},
-		frames: map[ident.BoxID]*frame{}, frameBytes: map[ident.BoxID]int{},
+func newRaftLoop(b *nodeCore) *raftLoop {
+	l := &raftLoop{
+		nodeCore: b, groups: map[ident.ShardID]*raftGroup{}, failedCreates: map[ident.ShardID]bool{},
+		outgoingFrames: map[ident.BoxID]*frame{}, frameBytes: map[ident.BoxID]int{},
 	}
-	l.beats = &beats{b, l, newDeputy(b), map[ident.BoxID]*pulse{}}
+	l.heartbeats = &heartbeatTracker{b, l, newKeepaliveSender(b), map[ident.BoxID]*peerState{}}
 	return l
 }
 
-func (l *loop) run(ctx context.Context) error {
-	tick := time.NewTicker(l.cfg.Tick)
+func (l *raftLoop) run(ctx context.Context) error {
+	tick := time.NewTicker(l.cfg.TickInterval)
 	defer tick.Stop()
-	beat := time.NewTicker(beatEvery)
-	defer beat.Stop()
-	defer l.beats.deputy.stop()
-	flush := time.NewTicker(flushEvery)
+	heartbeatTicker := time.NewTicker(heartbeatInterval)
+	defer heartbeatTicker.Stop()
+	defer l.heartbeats.keepalive.stop()
+	flush := time.NewTicker(flushInterval)
 	defer flush.Stop()
 	done, deadline := ctx.Done(), (<-chan time.Time)(nil)
-	for l.fatal == nil && !l.quit {
+	for l.fatalErr == nil && !l.quit {
 		select {
 		case <-done:
-			done, deadline = nil, time.After(handOverFor)
-			l.handOver()
+			done, deadline = nil, time.After(leaderTransferTimeout)
+			l.transferAllLeadership()
 		case <-deadline:
 			return nil
 		case <-tick.C:
 			l.tick()
-			l.quit = done == nil && !l.leadsAny()
-		case <-beat.C:
-			l.beats.send()
-			l.heedLog()
-			l.raiseLevel()
-			l.reconcile()
-			l.askCounted()
-			l.on.beat()
+			l.quit = done == nil && !l.hasLeadershipToTransfer()
+		case <-heartbeatTicker.C:
+			l.heartbeats.sendAll()
+			l.checkLogHealth()
+			l.raiseLevelIfReady()
+			l.reconcileMemberships()
+			l.queryMembership()
+			l.hooks.onHeartbeat()
 		case <-flush.C:
 			l.flushAll()
-		case <-l.mail.ready:
-			for _, f := range l.mail.take() {
+		case <-l.loopQueue.ready:
+			for _, f := range l.loopQueue.drain() {
 				f()
 			}
 		}
-		l.work()
+		l.processDirtyGroups()
 	}
-	return l.fatal
+	return l.fatalErr
 }
 
-func (l *loop) tick() {
+func (l *raftLoop) tick() {
 	for _, g := range l.groups {
 		g.tick()
-		g.maySleep()
+		g.sleepIfIdle()
 	}
-	l.beats.tick()
+	l.heartbeats.detectOverdueBoxes()
 }
 
-// work looks at every group with news, then sends what they had to say.
-func (l *loop) work() {
-	for len(l.dirty) > 0 {
-		dirty := l.dirty
-		l.dirty = nil
+// processDirtyGroups looks at every group with news, then sends what they had to say.
+func (l *raftLoop) processDirtyGroups() {
+	for len(l.dirtyGroups) > 0 {
+		dirty := l.dirtyGroups
+		l.dirtyGroups = nil
 		for _, g := range dirty {
 			if g.dirty {
-				g.ready()
+				g.processReady()
 			}
 		}
 	}
-	for to := range l.frames {
+	for to := range l.outgoingFrames {
 		l.sendFrame(to)
 	}
 }
 
-// post adds something of about size bytes to the next frame for a box.
-func (l *loop) post(to ident.BoxID, add func(*frame), size int) {
-	f := l.frames[to]
+// enqueueMessage adds something of about size bytes to the next frame for a box.
+func (l *raftLoop) enqueueMessage(to ident.BoxID, add func(*frame), size int) {
+	f := l.outgoingFrames[to]
 	if f == nil {
 		f = &frame{}
-		l.frames[to] = f
+		l.outgoingFrames[to] = f
 	}
 	add(f)
 	l.frameBytes[to] += size + 16
-	if l.frameBytes[to] > maxFrame/2 {
+	if l.frameBytes[to] > maxFrameBytes/2 {
 		l.sendFrame(to)
 	}
 }
 
-func (l *loop) sendFrame(to ident.BoxID) {
-	f := l.frames[to]
-	delete(l.frames, to)
+func (l *raftLoop) sendFrame(to ident.BoxID) {
+	f := l.outgoingFrames[to]
+	delete(l.outgoingFrames, to)
 	delete(l.frameBytes, to)
-	if f != nil && !f.empty() {
+	if f != nil && !f.isEmpty() {
 		l.cfg.Net.Send(to, encodeFrame(f))
 	}
 }
 
 // receive takes a frame from the network.
-func (l *loop) receive(from ident.BoxID, b []byte) {
-	if isBrief(b) {
-		l.mail.put(func() { l.beats.hearBrief(from, b) })
+func (l *raftLoop) receive(from ident.BoxID, b []byte) {
+	if isShortHeartbeat(b) {
+		l.loopQueue.put(func() { l.heartbeats.handleShortHeartbeat(from, b) })
 		return
 	}
 	f, err := decodeFrame(b)
@@ -132,17 +132,17 @@ func (l *loop) receive(from ident.BoxID, b []byte) {
 		l.log.Warn("frame refused", "box", from.Short(), "err", err)
 		return
 	}
-	l.mail.put(func() { l.hear(from, f) })
+	l.loopQueue.put(func() { l.handleFrame(from, f) })
 }
 
-func (l *loop) hear(from ident.BoxID, f frame) {
+func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 	// mutant: listen to a stolen box
-	if l.outside[from].stolen {
+	if l.departed[from].stolen {
 		return
 	}
-	l.beats.hearSign(from)
-	if f.empty() {
-		l.beats.peer(from).reads = true
+	l.heartbeats.recordFrame(from)
+	if f.isEmpty() {
+		l.heartbeats.stateOf(from).supportsShort = true
 	}
 	for _, rm := range f.Raft {
 		g := l.groups[rm.Shard]
@@ -155,38 +155,38 @@ func (l *loop) hear(from ident.BoxID, f frame) {
 	}
 	for _, s := range f.Sleep {
 		if g := l.groups[s.Shard]; g != nil && g.boxOf(s.Leader) == from {
-			g.hearSleep(s)
+			g.handleSleep(s)
 		}
 	}
 	for _, w := range f.Wake {
 		if g := l.groups[w.Shard]; g != nil {
-			g.touch()
+			g.wake()
 		}
 	}
-	for _, lost := range f.Lost {
+	for _, lost := range f.SnapshotFailures {
 		if g := l.groups[lost.Shard]; g != nil && g.boxOf(lost.From) == from {
-			g.hearLost(lost)
+			g.handleSnapshotFailure(lost)
 		}
 	}
-	for _, q := range f.Ask {
+	for _, q := range f.ProgressRequests {
 		if g := l.groups[q.Shard]; g != nil && g.id == q.To {
-			g.hearVerdict(from, q.Verdict)
-			g.answerComplete(from, q.Sum)
+			g.handleExpectedChecksum(from, q.ExpectedChecksum)
+			g.sendProgress(from, q.WantChecksum)
 		}
 	}
-	for _, t := range f.Tell {
+	for _, t := range f.ProgressReports {
 		if g := l.groups[t.Shard]; g != nil && g.boxOf(t.From) == from {
-			g.hearComplete(t)
+			g.handleProgress(t)
 		}
 	}
-	l.hearCounts(from, f)
-	if f.Beat != nil {
-		l.beats.hear(from, *f.Beat)
+	l.handleMembershipMessages(from, f)
+	if f.Heartbeat != nil {
+		l.heartbeats.handleHeartbeat(from, *f.Heartbeat)
 	}
 }
 
 // groupOf returns the group that drives rep, nil when it was given up.
-func (l *loop) groupOf(rep *replica) *group {
+func (l *raftLoop) groupOf(rep *replica) *raftGroup {
 	if g := l.groups[rep.Shard]; g != nil && g.rep == rep {
 		return g
 	}
@@ -194,47 +194,47 @@ func (l *loop) groupOf(rep *replica) *group {
 }
 
 // stopWith ends Run: the box cannot go on.
-func (l *loop) stopWith(err error) {
-	if l.fatal == nil {
-		l.fatal = err
+func (l *raftLoop) stopWith(err error) {
+	if l.fatalErr == nil {
+		l.fatalErr = err
 	}
 }
 
-// heedLog has others lead, who can go on, while the log here does not.
-func (l *loop) heedLog() {
-	if l.cfg.Log.Full() || l.logWait.hangs(l.now()) {
-		l.handOver()
+// checkLogHealth has others lead, who can go on, while the log here does not.
+func (l *raftLoop) checkLogHealth() {
+	if l.cfg.RaftLog.IsDiskFull() || l.logWatchdog.isHung(l.now()) {
+		l.transferAllLeadership()
 	}
 }
 
-func (l *loop) flushAll() {
+func (l *raftLoop) flushAll() {
 	for _, g := range l.groups {
-		g.rep.flush()
-		g.followSnapshots()
-		g.rep.dropSnapshot(len(g.sending) > 0)
+		g.rep.scheduleFlush()
+		g.checkSnapshotsInFlight()
+		g.rep.expireSnapshots(len(g.snapshotsInFlight) > 0)
 	}
 }
 
-func (l *loop) flushAllNow() {
+func (l *raftLoop) flushAllNow() {
 	for _, g := range l.groups {
-		g.rep.work.put(g.rep.flushNow)
+		g.rep.applyQueue.put(g.rep.flushNow)
 	}
 }
 
-// handOver moves leadership to others.
-func (l *loop) handOver() {
+// transferAllLeadership moves leadership to others.
+func (l *raftLoop) transferAllLeadership() {
 	for _, g := range l.groups {
-		if to := g.heir(); to != 0 {
-			g.touch()
-			g.rn.TransferLeader(uint64(to))
+		if to := g.bestSuccessor(); to != 0 {
+			g.wake()
+			g.rawNode.TransferLeader(uint64(to))
 		}
 	}
 }
 
-// leadsAny reports whether somebody else could still take over a shard that this box leads.
-func (l *loop) leadsAny() bool {
+// hasLeadershipToTransfer reports whether somebody else could still take over a shard that this box leads.
+func (l *raftLoop) hasLeadershipToTransfer() bool {
 	for _, g := range l.groups {
-		if g.leads() && g.heir() != 0 {
+		if g.isLeader() && g.bestSuccessor() != 0 {
 			return true
 		}
 	}

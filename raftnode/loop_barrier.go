@@ -13,84 +13,84 @@ import (
 // readIndex asks raft once for an index that every earlier commit is below or
 // at. Each try has a context of its own: a reused one may get a stale answer
 // (etcd-io/etcd#20418).
-func (l *loop) readIndex(ctx context.Context, rep *replica) (uint64, error) {
-	shard, moved := rep.Shard, rep.leaderMoves()
-	ctx, end := context.WithTimeout(ctx, readIndexFor)
-	defer end()
+func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) {
+	shard, leaderChanged := rep.Shard, rep.leaderChanges()
+	ctx, cancel := context.WithTimeout(ctx, readIndexTimeout)
+	defer cancel()
 	got := make(chan uint64, 1)
-	key := string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.boot), l.turn.Add(1)))
-	l.mail.put(func() {
+	key := string(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.bootID), l.readIndexSeq.Add(1)))
+	l.loopQueue.put(func() {
 		if g := l.groups[shard]; g != nil {
-			g.touch()
-			g.reading[key] = func(index uint64) { got <- index }
-			g.rn.ReadIndex([]byte(key))
+			g.wake()
+			g.pendingReads[key] = func(index uint64) { got <- index }
+			g.rawNode.ReadIndex([]byte(key))
 		}
 	})
 	select {
 	case index := <-got:
 		return index, nil
-	case <-moved: // raft has dropped the question
+	case <-leaderChanged: // raft has dropped the question
 	case <-ctx.Done():
 	}
-	l.mail.put(func() {
+	l.loopQueue.put(func() {
 		if g := l.groups[shard]; g != nil {
-			delete(g.reading, key)
+			delete(g.pendingReads, key)
 		}
 	})
-	return 0, cmp.Or(ctx.Err(), errMoved)
+	return 0, cmp.Or(ctx.Err(), errLeaderChanged)
 }
 
-// readAt is raft's answer to a ReadIndex.
-func (g *group) readAt(key string, index uint64) {
-	if got := g.reading[key]; got != nil {
-		delete(g.reading, key)
+// onReadIndex is raft's answer to a ReadIndex.
+func (g *raftGroup) onReadIndex(key string, index uint64) {
+	if got := g.pendingReads[key]; got != nil {
+		delete(g.pendingReads, key)
 		got(index)
 	}
 }
 
-const readIndexFor = 2 * time.Second
+const readIndexTimeout = 2 * time.Second
 
-func (l *loop) barrier(ctx context.Context, shard ident.ShardID) error {
+func (l *raftLoop) barrier(ctx context.Context, shard ident.ShardID) error {
 	rep := l.replicas.get(shard)
 	if rep == nil {
-		return ErrNoSpace
+		return ErrSpaceNotFound
 	}
 	for {
 		index, err := l.readIndex(ctx, rep)
 		if err == nil {
-			err := rep.reach(ctx, index)
+			err := rep.waitForIndex(ctx, index)
 			if err == nil {
-				err = rep.showsDecided(ctx)
+				err = rep.waitForCommittedView(ctx)
 			}
 			return err
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("%w: %w", ErrApart, err)
+			return fmt.Errorf("%w: %w", ErrPartitioned, err)
 		}
 	}
 }
 
-// showsDecided waits until readers here see nothing but what is decided and what this box keeps.
-func (r *replica) showsDecided(ctx context.Context) error {
+// waitForCommittedView waits until readers here see nothing but what is decided and what this box keeps.
+func (r *replica) waitForCommittedView(ctx context.Context) error {
 	for {
-		if tail, _ := r.stillShown(); len(tail) == 0 && !r.apart() {
+		if tail, _ := r.stillVisibleTail(); len(tail) == 0 && !r.isPartitioned() {
 			return nil
 		}
 		select {
-		case <-time.After(retryMin):
-		case <-r.life.Done():
-			return fmt.Errorf("%w: the replica here has ended", ErrApart)
+		case <-time.After(minRetryDelay):
+		case <-r.replicaCtx.Done():
+			return fmt.Errorf("%w: the replica here has ended", ErrPartitioned)
 		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
+			return fmt.Errorf("%w: %w", ErrPartitioned, ctx.Err())
 		}
 	}
 }
 
-// reach waits until the state has applied an index.
-func (r *replica) reach(ctx context.Context, index uint64) error {
+// waitForIndex waits until the state has applied an index.
+func (r *replica) waitForIndex(ctx context.Context, index uint64) error {
 	for {
 		change := r.changes()
-		if r.Applied() >= index {
+		if r.AppliedIndex() >= index {
 			return nil
 		}
 		if err := r.failure(); err != nil {
@@ -98,10 +98,10 @@ func (r *replica) reach(ctx context.Context, index uint64) error {
 		}
 		select {
 		case <-change:
-		case <-r.life.Done():
-			return fmt.Errorf("%w: the replica here has ended", ErrApart)
+		case <-r.replicaCtx.Done():
+			return fmt.Errorf("%w: the replica here has ended", ErrPartitioned)
 		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ErrApart, ctx.Err())
+			return fmt.Errorf("%w: %w", ErrPartitioned, ctx.Err())
 		}
 	}
 }

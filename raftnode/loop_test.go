@@ -27,29 +27,29 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-func TestAReplicaThatWasGivenUpWritesNothingMore(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		g := n.shard(7)
-		n.do(func() {
-			if err := g.rn.Propose(entry.Entry{Kind: entry.Write, Body: []byte("x")}.Encode()); err != nil {
+func TestLoop_AbandonedReplicaStopsWritingLog(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		g := n.createLeaderShard(7)
+		n.runOnLoopAndWait(func() {
+			if err := g.rawNode.Propose(entry.Entry{Kind: entry.KindWrite, Body: []byte("x")}.Encode()); err != nil {
 				t.Error(err)
 			}
-			g.touch()
-			n.lifecycle.giveUp(g)
+			g.wake()
+			n.lifecycle.removeFormerMember(g)
 		})
 		time.Sleep(time.Second)
-		n.synced()
-		if hs, _, _ := n.log.Shard(7).InitialState(); hs != nil {
+		n.waitForLogSync()
+		if hs, _, _ := n.testRaftLog.ShardStorage(7).InitialState(); hs != nil {
 			t.Errorf("the shard's log has %v after it was forgotten", hs)
 		}
-		if last, _ := n.log.Shard(7).LastIndex(); last != 0 {
+		if last, _ := n.testRaftLog.ShardStorage(7).LastIndex(); last != 0 {
 			t.Errorf("the shard's log has entries up to %d", last)
 		}
 	})
 }
 
-func TestMessagesThatNoBoxMaySendAreRefused(t *testing.T) {
-	other, third := boxNamed(t, "other").BoxID(), boxNamed(t, "third").BoxID()
+func TestLoop_RejectsInvalidRaftMessages(t *testing.T) {
+	other, third := keyFromName(t, "other").BoxID(), keyFromName(t, "third").BoxID()
 	bad := map[string]struct {
 		from ident.BoxID
 		m    *pb.Message
@@ -70,18 +70,18 @@ func TestMessagesThatNoBoxMaySendAreRefused(t *testing.T) {
 	}
 	for name, b := range bad {
 		t.Run(name, func(t *testing.T) {
-			alone(t, func(t *testing.T, n *lone) {
-				g := n.shard(7, other)
+			withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+				g := n.createLeaderShard(7, other)
 				var before, after raft.BasicStatus
-				n.do(func() { before = g.rn.BasicStatus() })
-				n.do(func() {
+				n.runOnLoopAndWait(func() { before = g.rawNode.BasicStatus() })
+				n.runOnLoopAndWait(func() {
 					if b.m.To == nil {
 						b.m.To = proto.Uint64(1)
 					}
 					g.step(b.from, b.m)
 				})
 				time.Sleep(time.Second)
-				n.do(func() { after = g.rn.BasicStatus() })
+				n.runOnLoopAndWait(func() { after = g.rawNode.BasicStatus() })
 				if err := g.rep.failure(); err != nil {
 					t.Errorf("the shard stopped: %v", err)
 				}
@@ -93,33 +93,33 @@ func TestMessagesThatNoBoxMaySendAreRefused(t *testing.T) {
 	}
 }
 
-func TestWhatRaftCannotTakeStopsOneShardOnly(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
-		g, whole := n.shard(7, other), n.shard(8, other)
-		n.do(func() {
+func TestLoop_MalformedMessageStopsOneShard(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		g, unaffected := n.createLeaderShard(7, other), n.createLeaderShard(8, other)
+		n.runOnLoopAndWait(func() {
 			g.step(other, &pb.Message{ // raft reads eight bytes of it
 				Type: pb.MsgHeartbeatResp.Enum(), From: proto.Uint64(2), To: proto.Uint64(1), Context: []byte{1, 2, 3},
-				Term: proto.Uint64(g.rn.BasicStatus().GetTerm()),
+				Term: proto.Uint64(g.rawNode.BasicStatus().GetTerm()),
 			})
 		})
 		if err := g.rep.failure(); err == nil || !strings.Contains(err.Error(), other.Short()) {
 			t.Errorf("the shard: got %v, want that it could not take a message of %s", err, other.Short())
 		}
-		if err := whole.rep.failure(); err != nil {
+		if err := unaffected.rep.failure(); err != nil {
 			t.Errorf("the other shard: %v", err)
 		}
 	})
 }
 
-func TestAnEntryThatWouldStopTheShardIsNotProposed(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		g := n.shard(7)
+func TestLoop_RejectsOversizedProposal(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		g := n.createLeaderShard(7)
 		for name, e := range map[string]entry.Entry{
-			"too many holders": {Kind: entry.Write, Holders: make([]ident.ReplicaID, confstate.Max+1)},
-			"too large":        {Kind: entry.Write, Body: make([]byte, entry.Max)},
+			"too many holders": {Kind: entry.KindWrite, ChunkHolders: make([]ident.ReplicaID, confstate.MaxReplicas+1)},
+			"too large":        {Kind: entry.KindWrite, Body: make([]byte, entry.MaxSize)},
 		} {
-			n.do(func() {
+			n.runOnLoopAndWait(func() {
 				if err := n.loop.propose(7, n.cfg.Box, e); err == nil {
 					t.Errorf("%s: proposed", name)
 				}
@@ -132,23 +132,23 @@ func TestAnEntryThatWouldStopTheShardIsNotProposed(t *testing.T) {
 	})
 }
 
-func TestAStoppedReplicaIsNoLeader(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
-		g := n.shard(7, other)
-		if got := n.settler.hintLeader(7); got != n.cfg.Box {
+func TestLeaderHint_OmitsStoppedReplica(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		g := n.createLeaderShard(7, other)
+		if got := n.proposer.leaderHint(7); got != n.cfg.Box {
 			t.Fatalf("it leads, and points to %q", got)
 		}
 		g.rep.fail(errors.New("for the test"))
-		if got := n.settler.hintLeader(7); got != "" {
+		if got := n.proposer.leaderHint(7); got != "" {
 			t.Errorf("it stopped, and points to %q: who asks would ask again for ever", got)
 		}
 	})
 }
 
-func TestALearnerWithoutALeaderWakesTheOthers(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
+func TestLoop_LeaderlessLearnerWakesPeers(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		woken := make(chan ident.ShardID, 100)
 		n.mesh.Join(other).Receive(func(_ ident.BoxID, b []byte) {
 			f, err := decodeFrame(b)
@@ -159,10 +159,12 @@ func TestALearnerWithoutALeaderWakesTheOthers(t *testing.T) {
 				woken <- w.Shard
 			}
 		})
-		n.following(7, other)
+		n.createLearnerShard(7, other)
 		for range 10 {
 			time.Sleep(time.Second)
-			n.do(func() { n.loop.beats.hear(other, beat{Boot: 1, Digest: n.loop.digest(other, n.cfg.Box)}) })
+			n.runOnLoopAndWait(func() {
+				n.loop.heartbeats.handleHeartbeat(other, heartbeat{BootID: 1, SleepDigest: n.loop.sleepDigest(other, n.cfg.Box)})
+			})
 		}
 		select {
 		case shard := <-woken:
@@ -175,31 +177,31 @@ func TestALearnerWithoutALeaderWakesTheOthers(t *testing.T) {
 	})
 }
 
-func TestAWriteFindsALeaderThatTheReplicaHereDoesNotKnow(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
-		n.following(7, other)
-		time.Sleep(apartAfter + time.Second)
-		n.settler.rememberLeader(7, other)
+func TestLeaderHint_UsedWhenReplicaKnowsNoLeader(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createLearnerShard(7, other)
+		time.Sleep(partitionTimeout + time.Second)
+		n.proposer.rememberLeader(7, other)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if got, err := n.settler.leaderOf(ctx, 7); got != other {
+		if got, err := n.proposer.findLeader(ctx, 7); got != other {
 			t.Errorf("got %q, %v; want the box that was said to lead", got, err)
 		}
 	})
 }
 
-func TestABoxThatLeftTheCircleFallsSilentToo(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
-		n.following(7, other)
-		n.do(func() {
+func TestLoop_SilentFormerMemberWakesShard(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createLearnerShard(7, other)
+		n.runOnLoopAndWait(func() {
 			g := n.loop.groups[7]
-			n.loop.beats.hear(other, beat{Boot: 1})
-			g.lead, g.asleep = 2, true
+			n.loop.heartbeats.handleHeartbeat(other, heartbeat{BootID: 1})
+			g.leaderID, g.asleep = 2, true
 		})
-		time.Sleep(2 * beatMissing)
-		n.do(func() {
+		time.Sleep(2 * offlineTimeout)
+		n.runOnLoopAndWait(func() {
 			if n.loop.groups[7].asleep {
 				t.Error("the shard sleeps on, behind a leader that is gone")
 			}
@@ -207,10 +209,10 @@ func TestABoxThatLeftTheCircleFallsSilentToo(t *testing.T) {
 	})
 }
 
-func TestADamagedJournalIsKeptAsideAndSaid(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		n.shard(7)
-		if err := n.end(); err != nil {
+func TestJournal_CorruptFileIsQuarantinedAndReported(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createLeaderShard(7)
+		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
 		path := filepath.Join(n.dir, "journal", ident.ShardID(7).String()+".db")
@@ -218,45 +220,45 @@ func TestADamagedJournalIsKeptAsideAndSaid(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			n.start()
+			n.startNode()
 			st, err := n.reporter.Status(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			if len(st.Shards) != 1 || !strings.HasPrefix(st.Shards[0].Damaged, filepath.Base(path)) {
+			if len(st.Shards) != 1 || !strings.HasPrefix(st.Shards[0].QuarantinedFile, filepath.Base(path)) {
 				t.Errorf("status: got %+v, want that the journal was damaged", st.Shards)
 			}
-			if err := n.end(); err != nil {
+			if err := n.stopNode(); err != nil {
 				t.Fatal(err)
 			}
 		}
-		n.start()
+		n.startNode()
 		if files, _ := filepath.Glob(path + ".damaged-*"); len(files) != 1 {
 			t.Errorf("kept aside: %v", files)
 		}
 	})
 }
 
-func TestTheLoopDoesNotWaitForAJournal(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		n.shard(7)
+func TestLoop_StatusDoesNotBlockOnOutbox(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createLeaderShard(7)
 		s := n.spaces.Space(7)
-		s.out = outbox.New(n.spaces.journals, outbox.Space{ID: 7, Level: func() uint64 { // asked while the outbox is locked
-			n.do(func() { n.loop.status(map[ident.ShardID]ShardStatus{}) })
+		s.outbox = outbox.New(n.spaces.outboxConfig, outbox.SpaceInfo{ID: 7, Level: func() uint64 { // asked while the outbox is locked
+			n.runOnLoopAndWait(func() { n.loop.status(map[ident.ShardID]ShardStatus{}) })
 			return 1
 		}})
-		s.out.Adopt([]catalog.Write{{}}, true)
-		s.out.Visible()
+		s.outbox.AddRecoveredWrites([]catalog.Write{{}}, true)
+		s.outbox.VisibleWrites()
 	})
 }
 
-// slowDisk is one that opens no chunk for reading before it is released.
-type slowDisk struct {
+// blockingReadFS is one that opens no chunk for reading before it is released.
+type blockingReadFS struct {
 	vfs.OS
 	released chan struct{}
 }
 
-func (d slowDisk) OpenFile(name string, flag int) (vfs.File, error) {
+func (d blockingReadFS) OpenFile(name string, flag int) (vfs.File, error) {
 	if _, err := chunk.ParseHash(filepath.Base(name)); err == nil && flag == os.O_RDONLY {
 		<-d.released
 	}
@@ -265,17 +267,17 @@ func (d slowDisk) OpenFile(name string, flag int) (vfs.File, error) {
 
 // Rule: after a start it takes minutes to look at every chunk of a large disk. Nothing waits for that: neither
 // the loop, without which the box is dark for others, nor the status, by which others know that it lives.
-func TestNobodyWaitsUntilTheChunksAreCounted(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
+func TestStart_ChunkScanBlocksNothing(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		if _, err := n.cfg.Chunks.Put([]byte("egg")); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.end(); err != nil {
+		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
-		disk := slowDisk{released: make(chan struct{})}
-		n.disk = disk
-		n.start()
+		disk := blockingReadFS{released: make(chan struct{})}
+		n.chunkFS = disk
+		n.startNode()
 		asked := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -292,56 +294,56 @@ func TestNobodyWaitsUntilTheChunksAreCounted(t *testing.T) {
 		case <-time.After(time.Minute):
 			t.Error("no status within a minute")
 		}
-		n.do(func() {})
+		n.runOnLoopAndWait(func() {})
 		close(disk.released)
-		if st, err := n.reporter.Status(t.Context()); err != nil || st.Chunks != 1 || st.Bytes != 3 {
-			t.Errorf("counted %d chunks, %d bytes, %v; want 1, 3", st.Chunks, st.Bytes, err)
+		if st, err := n.reporter.Status(t.Context()); err != nil || st.ChunkCount != 1 || st.ChunkBytes != 3 {
+			t.Errorf("counted %d chunks, %d bytes, %v; want 1, 3", st.ChunkCount, st.ChunkBytes, err)
 		}
 	})
 }
 
-func TestTheCircleIsFollowedOnceForManyEntries(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		var followed int
-		n.do(func() {
+func TestLoop_CoalescesCircleChanges(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		var queued int
+		n.runOnLoopAndWait(func() {
 			for range 1000 {
-				n.on.circleNews()
+				n.hooks.onCircleChanged()
 			}
-			n.mail.mu.Lock()
-			followed = len(n.mail.work)
-			n.mail.mu.Unlock()
+			n.loopQueue.mu.Lock()
+			queued = len(n.loopQueue.pending)
+			n.loopQueue.mu.Unlock()
 		})
-		if followed > 1 {
-			t.Errorf("1000 entries of the circle shard: it is followed %d times", followed)
+		if queued > 1 {
+			t.Errorf("1000 entries of the circle shard: it is followed %d times", queued)
 		}
 	})
 }
 
-func TestNobodyWaitsForAReplicaThatWasGivenUp(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		g := n.shard(7)
-		n.shard(8) // stays
+func TestLoop_AbandonedReplicaReleasesWaiters(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		g := n.createLeaderShard(7)
+		n.createLeaderShard(8) // stays
 		s := n.spaces.Space(7)
 		ended := make(chan string, 3)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		go func() { // a write that was committed elsewhere
-			if s.caughtUp(ctx, 1000) && s.seen == 1000 {
+			if s.waitForLocalApply(ctx, 1000) && s.seenIndex == 1000 {
 				ended <- "write"
 			}
 		}()
 		go func() { // one that looks for the leader
-			g.rep.seen.Store(&groupView{})
-			if _, err := n.settler.ownLeader(ctx, g.rep); err != nil {
+			g.rep.published.Store(&publishedStatus{})
+			if _, err := n.proposer.waitForLeader(ctx, g.rep); err != nil {
 				ended <- "leader"
 			}
 		}()
 		go func() { // and what is owed
-			g.rep.missing.run(g.rep.life)
+			g.rep.missing.run(g.rep.replicaCtx)
 			ended <- "debt"
 		}()
 		synctest.Wait()
-		n.do(func() { n.lifecycle.giveUp(g) })
+		n.runOnLoopAndWait(func() { n.lifecycle.removeFormerMember(g) })
 		time.Sleep(time.Second)
 		if len(ended) != 3 {
 			t.Errorf("%d of 3 heard that the replica was given up", len(ended))
@@ -350,34 +352,34 @@ func TestNobodyWaitsForAReplicaThatWasGivenUp(t *testing.T) {
 	})
 }
 
-func TestWhatCannotBeSentHoldsNothingElseUp(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		n.shard(7)
+func TestWrite_StuckWritesDoNotBlockOthers(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createLeaderShard(7)
 		s := n.spaces.Space(7)
-		for i := range settleTogether + 1 {
-			p, err := s.accept("", fileOf(fmt.Sprint(i)), false)
+		for i := range initialSendWindow + 1 {
+			p, err := s.acceptWrite("", putOpWithMissingChunk(fmt.Sprint(i)), false)
 			if err != nil {
 				t.Fatal(err)
 			}
-			n.spawn(func(life context.Context) { s.send(life, p) })
+			n.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 		}
 		time.Sleep(10 * time.Second)
-		p, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "small"}, false)
+		p, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "small"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.spawn(func(life context.Context) { s.send(life, p) })
+		n.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 		select {
-		case <-p.Settled():
+		case <-p.Resolved():
 		case <-time.After(20 * time.Second):
 			t.Error("a small write waits for large ones that nobody can take")
 		}
 	})
 }
 
-func TestAStrangeNumberMakesNoSpace(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
+func TestRead_UnknownShardCreatesNoSpace(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		net := n.mesh.Join(other)
 		for i := range 10 {
 			s, err := net.Dial(t.Context(), n.cfg.Box, serviceRead)
@@ -385,8 +387,8 @@ func TestAStrangeNumberMakesNoSpace(t *testing.T) {
 				t.Fatal(err)
 			}
 			var r readReply
-			q := readCall{Shard: ident.ShardID(1000 + i), Kind: readStat}
-			if err := errors.Join(wire.Write(s, q), s.CloseWrite(), wire.Read(s, 0, &r)); err != nil || r.Code != codeNotHere {
+			q := readRequest{Shard: ident.ShardID(1000 + i), Kind: readStat}
+			if err := errors.Join(wire.Write(s, q), s.CloseWrite(), wire.Read(s, 0, &r)); err != nil || r.Code != codeNoReplica {
 				t.Fatalf("got %q, %v", r.Code, err)
 			}
 		}
@@ -397,20 +399,20 @@ func TestAStrangeNumberMakesNoSpace(t *testing.T) {
 }
 
 // What a write builds on was decided, and then lost with the disks that had it: it does not wait for ever.
-func TestAWriteOutlivesWhatItBuildsOn(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		n.shard(7)
+func TestWrite_CommitsAfterDependencyIsLost(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createLeaderShard(7)
 		s := n.spaces.Space(7)
-		lost := catalog.WriteID{Box: boxNamed(t, "gone").BoxID(), Inc: 1, Seq: 1}
+		lost := catalog.WriteID{Box: keyFromName(t, "gone").BoxID(), Incarnation: 1, Seq: 1}
 		w := catalog.Write{
-			ID: catalog.WriteID{Box: n.cfg.Box, Inc: 2, Seq: 1}, After: []catalog.WriteID{lost},
-			Op: catalog.Op{Kind: catalog.Put, Node: catalog.NodeOf(lost), Base: lost, Name: "f", Content: &manifest.Content{Size: 1, Inline: []byte("x")}},
+			ID: catalog.WriteID{Box: n.cfg.Box, Incarnation: 2, Seq: 1}, DependsOn: []catalog.WriteID{lost},
+			Op: catalog.Op{Kind: catalog.Put, Node: catalog.NodeIDFor(lost), BaseWrite: lost, Name: "f", Content: &manifest.Content{Size: 1, Inline: []byte("x")}},
 		}
-		if err := n.recovery.Keep(7, []catalog.Write{w}); err != nil {
+		if err := n.recovery.JournalWrites(7, []catalog.Write{w}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * orphanAfter)
-		if left := s.out.IDs(); len(left) > 0 {
+		time.Sleep(2 * dependencyTimeout)
+		if left := s.outbox.PendingIDs(); len(left) > 0 {
 			t.Errorf("%d writes wait", len(left))
 		}
 		if e, err := s.Stat(t.Context(), "f"); err != nil || e.Size != 1 {

@@ -16,75 +16,75 @@ import (
 
 // What the only box of a circle misses, nobody will bring. So it need not wait to say which files are broken.
 
-// brokenList is what brokenFiles found last.
-type brokenList struct {
-	mu      sync.Mutex // guards what follows, and is held while the state is read
-	paths   []string
-	inVain  map[manifest.Print]bool
-	applied uint64
-	rest    time.Time // until then it is not read again
+// brokenFileCache is what brokenFiles found last.
+type brokenFileCache struct {
+	mu          sync.Mutex // guards what follows, and is held while the state is read
+	paths       []string
+	unavailable map[manifest.Fingerprint]bool
+	applied     uint64
+	nextScan    time.Time // until then it is not read again
 }
 
-// brokenRest is how many times as long as a look at all files took the next one waits.
-const brokenRest = 20
+// brokenScanPauseFactor is how many times as long as a look at all files took the next one waits.
+const brokenScanPauseFactor = 20
 
 // brokenFiles returns the paths of the files whose contents could not be had.
-func (m *missing) brokenFiles(alone bool) []string {
+func (m *missingChunks) brokenFiles(alone bool) []string {
 	b := &m.broken
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !alone && len(b.inVain) == 0 {
+	if !alone && len(b.unavailable) == 0 {
 		return nil
 	}
-	inVain := m.inVain()
-	maps.DeleteFunc(inVain, func(p manifest.Print, _ bool) bool { return !alone && !b.inVain[p] })
-	if len(inVain) == 0 {
-		b.paths, b.inVain = nil, nil
+	unavailable := m.unavailableContents()
+	maps.DeleteFunc(unavailable, func(p manifest.Fingerprint, _ bool) bool { return !alone && !b.unavailable[p] })
+	if len(unavailable) == 0 {
+		b.paths, b.unavailable = nil, nil
 		return nil
 	}
-	begun, applied := time.Now(), m.rep.Applied()
-	if begun.Before(b.rest) || applied == b.applied && maps.Equal(inVain, b.inVain) {
+	start, applied := time.Now(), m.rep.AppliedIndex()
+	if start.Before(b.nextScan) || applied == b.applied && maps.Equal(unavailable, b.unavailable) {
 		return b.paths
 	}
 	_ = m.rep.State.View(func(r kv.Reader) error { // a state that cannot be read is told of as that
-		b.paths, b.inVain, b.applied = catalog.View{Reader: r}.FilesWith(inVain), inVain, applied
+		b.paths, b.unavailable, b.applied = catalog.View{Reader: r}.PathsWithContent(unavailable), unavailable, applied
 		return nil
 	})
-	b.rest = time.Now().Add(brokenRest * time.Since(begun))
+	b.nextScan = time.Now().Add(brokenScanPauseFactor * time.Since(start))
 	return b.paths
 }
 
-func (m *missing) inVain() map[manifest.Print]bool {
+func (m *missingChunks) unavailableContents() map[manifest.Fingerprint]bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	prints := map[manifest.Print]bool{}
+	fingerprints := map[manifest.Fingerprint]bool{}
 	for _, o := range slices.Concat(m.queue, m.fetching) {
-		if o.old {
-			prints[o.content.Print()] = true
+		if o.failedBefore {
+			fingerprints[o.content.Fingerprint()] = true
 		}
 	}
-	return prints
+	return fingerprints
 }
 
-// noteBroken has a file looked for whose chunk went without a trace.
-func (s *Space) noteBroken() {
-	if rep := s.here(); rep != nil && !rep.missing.any() {
-		rep.missing.doubt()
+// rescanForBrokenFiles has a file looked for whose chunk went without a trace.
+func (s *Space) rescanForBrokenFiles() {
+	if rep := s.localReplica(); rep != nil && !rep.missing.mayHaveMissing() {
+		rep.missing.markIncomplete()
 	}
 }
 
-// beyondMending counts the chunks that a state here names, and that are not here. Where others may still
+// countUnrepairable counts the chunks that a state here names, and that are not here. Where others may still
 // bring them, only those count that were asked for in vain.
-func (u *upkeep) beyondMending(ctx context.Context, inVain map[chunk.Hash]bool) int {
-	alone, missing := u.peers.None(), map[chunk.Hash]bool{}
-	note := func(h chunk.Hash) {
-		if (alone || inVain[h]) && !u.cfg.Chunks.Has(h) {
+func (u *maintenanceRunner) countUnrepairable(ctx context.Context, unavailable map[chunk.Hash]bool) int {
+	alone, missing := u.peers.HasNoPeers(), map[chunk.Hash]bool{}
+	visit := func(h chunk.Hash) {
+		if (alone || unavailable[h]) && !u.cfg.Chunks.Has(h) {
 			missing[h] = true
 		}
 	}
 	for shard, rep := range u.replicas.all() {
-		if shard != ident.CircleShard && rep.failure() == nil && rep.missing.any() {
-			rep.eachNeeded(ctx, note)
+		if shard != ident.CircleShard && rep.failure() == nil && rep.missing.mayHaveMissing() {
+			rep.forEachNeededChunk(ctx, visit)
 		}
 	}
 	return len(missing)

@@ -23,139 +23,139 @@ import (
 // that stands. It is planted into a copy of the source, which the compiler takes instead (go build -overlay): the
 // program itself has no switch for it. All are planted at once and sleep; REDHEN_MISTAKE wakes one.
 type mutant struct {
-	name  string
-	does  string // skip, always, or code that runs before the statement
-	story string // the test that has to fail: of one of the random stories, seed after seed
-	in    string // the package of that test, from raftnode/; empty: this one
-	quick bool   // caught within seconds: .ci/run tries it, not only the night job
+	name        string
+	mutation    string // skip, always, or code that runs before the statement
+	failingTest string // the test that has to fail: of one of the random stories, seed after seed
+	testPackage string // the package of that test, from raftnode/; empty: this one
+	isQuick     bool   // caught within seconds: .ci/run tries it, not only the night job
 }
 
 const (
-	skip   = "the statement is left out"
-	always = "the condition of the if holds"
+	skipStatement  = "the statement is left out"
+	forceCondition = "the condition of the if holds"
 )
 
 const (
-	circles = "TestRandomCircles"
-	two     = "TestRandomTwoHouses"
-	rot     = "TestRandomRot"
+	circlesScenario    = "TestRandomCircles"
+	twoHousesScenario  = "TestRandomTwoHouses"
+	corruptionScenario = "TestRandomRot"
 )
 
 var mutants = []mutant{
-	{name: "skip the fsync of the log", story: two, quick: true, does: skip},
-	{name: "take a box with chunks for new", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", does: skip},
-	{name: "let a box without records be claimed", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", does: `return c.Claimed()`},
-	{name: "make a new key beside old data", story: "TestABoxIsNewOnlyWhenNothingIsThere", in: "../appliance", does: always},
-	{name: "leave the doors of a stuck box open", story: "TestABoxWithoutItsRecords", in: "../appliance", does: skip},
-	{name: "take writes without a key", story: "TestABoxWithoutItsKey", in: "../appliance",
-		does: `if why.Readable() && r.Method == "PUT" { open.ServeHTTP(w, r); return }`},
-	{name: "vote again under forgotten numbers", story: "TestOneOfTwoLosesAllItsStates", in: "../appliance/appliancetest", does: always},
-	{name: "skip the fsync of a chunk", story: circles, does: `return name, nil`},
-	{name: "skip the fsync of the journal", story: two, does: skip},
-	{name: "cut the log above the second copy", story: rot, does: skip},
-	{name: "go back to the second copy without the log", story: rot,
-		does: `e = &pb.Entry{Index: e.Index, Term: e.Term}`},
-	{name: "never check the second copy", story: rot, does: skip},
-	{name: "a missing state was never there", story: rot, does: always},
-	{name: "forget dedup", story: circles, does: `again = false`},
-	{name: "dedup by highest sequence", story: circles,
-		does: `for range tx.Scan(incarnationKey(tableOutcomes, w.ID), writeKey(tableOutcomes, w.ID)) { return Outcome{Status: Done, Version: w.ID, Index: index}, nil }`},
-	{name: "base as a number", story: circles,
-		does: `if e.Version.Seq <= t.base.Seq { break }`},
-	{name: "overwrite the rival", story: two, quick: true,
-		does: `if there { t.putContent(e.Node, *t.op.Content); e.Size, e.Version = t.op.Content.Size, t.w.ID; t.rewrite(e); return t.at(Done, e) }`},
-	{name: "the earlier change wins", story: circles, quick: true,
-		does: `if e.Version != t.base { t.w.Promised, t.w.Accepted = true, 1 }`},
-	{name: "one replica switches one entry too late", story: circles, quick: true,
-		does: `if w.Level > (catalog.View{Reader: tx}).Level() && firstTime(w.ID) { w = w.For(1) }`},
-	{name: "forget what was promised", story: two,
-		does: `w.Promised = false; return w.For(level)`},
-	{name: "a folder's digest without what waits here", story: two, does: `open = catalog.Digest{}`},
-	{name: "a branch gives back what the others took", story: two, does: skip},
-	{name: "Has ignores the open writes", story: two, does: skip},
-	{name: "Has ignores the index", story: circles, does: skip},
-	{name: "a mark without the open writes", story: two, does: skip},
-	{name: "a later era has all of an earlier one", story: "TestAMarkOfWhatATakeoverLost", does: always},
-	{name: "no mark is ever lost", story: "TestAMarkOfWritesThatAreGoneIsLost", does: `if _, err = covers(); err != nil { return ErrBehind }`},
-	{name: "reads go back behind what was vouched for", story: "TestReadsDoNotGoBackWithTheLog", does: skip},
-	{name: "another holder goes back behind what was vouched for", story: "TestReadsDoNotGoBackWithTheHolder", does: skip},
-	{name: "a mark is a term and an index", story: "TestAMarkOfWhatACardForgot", does: always},
-	{name: "a holder that lags passes the barrier", story: "TestABarrierAtABoxWithoutAReplica", does: skip},
-	{name: "a makeshift passes a barrier", story: "TestAMakeshiftPassesNoBarrier", does: skip},
-	{name: "a start believes any wall", story: "TestRandomClocks", does: skip},
-	{name: "a folder takes the unseen along", story: "TestAFolderTakesNothingUnseenAlong", does: `return false`},
-	{name: "no promises at level 1", story: "TestAPromiseIsKeptAtLevel1", does: always},
-	{name: "a journal without seals", story: "TestADamagedJournalIsReadAndGivenUp", does: skip},
-	{name: "a missing journal was never there", story: "TestAJournalOutlivesItsDirectory",
-		does: `if suffix != statedir.DotDB { continue }`},
-	{name: "the catalog's time by the wall", story: "TestRandomClocks", does: `w.Now = w.Time`},
-	{name: "fence off", story: "TestMessagesThatNoBoxMaySendAreRefused", does: `m.To = new(uint64(g.id))`},
-	{name: "believe whoever has committed more", story: "TestWhatAnOldCardPartedComesHome", does: always},
-	{name: "take a snapshot unseen", story: "TestRandomCards", does: always},
-	{name: "give way without a branch", story: "TestRandomCards", does: `return nil`},
-	{name: "a floor above what a branch has", story: "TestRandomCards", does: always},
-	{name: "a number at two boxes stays so", story: "TestANumberThatBothSidesGaveOut", does: skip},
-	{name: "complete without comparing", story: "TestAStateThatDiffersByItselfGivesWayToTheOthers", does: `return true`},
-	{name: "vote below the count", story: "TestNobodyIsElectedBelowTheCount", does: `return true`},
-	{name: "drop what raft takes back", story: "TestAWriteThatRaftTakesBackIsOfferedAgain", does: skip},
-	{name: "promote with missing chunks", story: "TestOnlyAWholeReplicaIsPromoted", does: skip},
-	{name: "let a voter go whose chunks nobody has", story: "TestAVoterStaysWhileItIsNeeded", does: always},
-	{name: "part before the votes have moved", story: "TestRandomPartings", does: skip},
-	{name: "records change while they are handed over", story: "TestRandomMarriages", does: skip},
-	{name: "a twin waits for the voters of before", story: "TestATwinGoesOnWithoutTheVotersOfBefore", does: `return true`},
-	{name: "a refusal takes the copy at once", story: "TestRandomRefusals", does: `return nil`},
-	{name: "a notice by the clock on the wall", story: "TestRandomRefusals",
-		does: `if n.Said != 0 && !n.Over() { r.ran = time.Duration(ns.now().UnixMilli()-n.Said)*time.Millisecond - time.Duration(n.Hours)*ns.cfg.NoticeHour }`},
-	{name: "a copy that has begun counts as whole", story: "TestNoCopyGoesForOneThatIsStillFetching", does: always},
-	{name: "an old notice holds for the last copy", story: "TestAFireBeginsTheNoticeAgain", does: `told = true`},
-	{name: "a copy that comes back is thrown away", story: "TestALostSpaceComesBackWithItsBox",
-		does: `loss = &directory.Vacancy{Refused: []ident.BoxID{sw.cfg.Box}}`},
-	{name: "leave a lost space with a branch lost", story: "TestMerge_RestoresSpaceThatOnlyTheBranchHas", does: skip},
-	{name: "wait for a voter that was replaced", story: "TestMerge_RightAfterTakeoverBeginsAnEra", does: `replaced = false`},
-	{name: "a tick comes too late", story: "TestATickSavesTheLastCopy", in: "fsm/circlestate", does: skip},
-	{name: "an offline house counts as a backup", story: circles, does: `return !h.Gone && !h.Had.IsZero()`},
-	{name: "follow a leader that has left the circle", story: "TestStolenLeader_IsReplaced", does: skip},
-	{name: "listen to a stolen box", story: "TestStolenLeader_IsReplaced", does: skip},
-	{name: "simultaneous signatures stay apart", story: "TestStolenLeader_IsReplaced", does: always},
-	{name: "credentials outlive the theft of their box", story: "TestStolen_RevokesAndQueuesCredentials", in: "../appliance/appliancetest", does: skip},
-	{name: "take Digest hashes that a stolen box has", story: "TestStolen_RevokesAndQueuesCredentials", in: "../appliance/appliancetest", does: skip},
-	{name: "an app password administers the box", story: "TestAccess_TableCoversAllRoutes", in: "../appliance/appliancetest", does: skip},
-	{name: "serve plain HTTP to the internet", story: "TestAccess_PlainHTTPFromTheInternetIsRefused", in: "../appliance/appliancetest", does: skip},
-	{name: "answer before catching up", story: "TestDAV_WaitsForTheBoxToCatchUp", in: "../appliance/appliancetest", does: always},
-	{name: "the fingerprint ignores lost history", story: "TestFingerprint_ChangesWhenHistoryMayBeLost", in: "../appliance/appliancetest", does: always},
-	{name: "a restored box keeps its fingerprint", story: "TestFingerprint_ChangesWhenHistoryMayBeLost", in: "../appliance/appliancetest", does: `alone = false`},
-	{name: "the newer edit replaces the older one", story: "TestMerge_KeepsBothEdits", in: "../appliance/feature/organizer", does: `merged, conflict = a, false`},
-	{name: "two voters in a house", story: circles, does: always},
-	{name: "the name before the bytes", story: circles, does: `return m.Voters(), nil`},
-	{name: "acknowledge before the second house", story: circles,
-		does: `if !s.apart() { return catalog.Outcome{Status: catalog.Done, Version: p.ID}, 2, nil }`},
-	{name: "read without ReadIndex", story: circles,
-		does: `if s.here() != nil { return nil }`},
-	{name: "lose the vote on restart", story: "TestAVoteOutlivesARestart", does: `h.vote = 0`},
-	{name: "takeover without the log's tail", story: "TestWhatWasKeptIsReadWhereOneHouseIsLeft", does: skip},
-	{name: "go on without asking after a lost log", story: "TestALearnerVouchesForTheOnlyVoter", does: skip},
-	{name: "garbage collection ignores journals", story: "TestWhatWaitsIsNoGarbage", does: skip},
-	{name: "garbage collection ignores logs", story: "TestWhatWaitsIsNoGarbage", does: skip},
-	{name: "garbage goes while chunks are missing", story: "TestNothingGoesMeanwhile", does: skip},
-	{name: "clear without asking the others", story: "TestClearingLeavesWhatIsOnItsWay", does: skip},
-	{name: "clear without a barrier", story: "TestClearingLeavesWhatWasPushed", does: skip},
-	{name: "what other boxes send passes the keeper's word", story: "TestRandomRoom", does: `return rs.cfg.Chunks.PutNamed(h, b)`},
-	{name: "others fill the keeper's part", story: "TestTheKeeperEatsFirst", does: skip},
-	{name: "the plan hears no sizes", story: "TestACopyMovesToAHouseWithRoom", does: skip},
-	{name: "the plan goes by a figure from before", story: "TestACopyMovesToAHouseWithRoom", does: always},
-	{name: "a figure from before holds unconfirmed", story: "TestACopyMovesToAHouseWithRoom", does: always},
-	{name: "a copy that was given up goes unconfirmed", story: "TestWhatWasGivenUpGoesOnlyOnTheWordOfTwo", does: skip},
-	{name: "a person's room bounds no upload", story: "TestAPersonPastTheirRoom", does: always},
-	{name: "trust what a disk confirmed", story: "TestWhatADiskOnlyConfirmedIsFetchedAgain", does: skip},
-	{name: "garbage collection ignores uploads", story: "TestOnlyGarbageGoes", does: skip},
-	{name: "garbage collection ignores catalogs", story: "TestOnlyGarbageGoes", does: skip},
+	{name: "skip the fsync of the log", failingTest: twoHousesScenario, isQuick: true, mutation: skipStatement},
+	{name: "take a box with chunks for new", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance", mutation: skipStatement},
+	{name: "let a box without records be claimed", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance", mutation: `return c.Claimed()`},
+	{name: "make a new key beside old data", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance", mutation: forceCondition},
+	{name: "leave the doors of a stuck box open", failingTest: "TestDegraded_WithoutCircleState", testPackage: "../appliance", mutation: skipStatement},
+	{name: "take writes without a key", failingTest: "TestDegraded_WithoutKey", testPackage: "../appliance",
+		mutation: `if why.Readable() && r.Method == "PUT" { open.ServeHTTP(w, r); return }`},
+	{name: "vote again under forgotten numbers", failingTest: "TestRecovery_OneOfTwoBoxesLosesAllStates", testPackage: "../appliance/appliancetest", mutation: forceCondition},
+	{name: "skip the fsync of a chunk", failingTest: circlesScenario, mutation: `return name, nil`},
+	{name: "skip the fsync of the journal", failingTest: twoHousesScenario, mutation: skipStatement},
+	{name: "cut the log above the second copy", failingTest: corruptionScenario, mutation: skipStatement},
+	{name: "go back to the second copy without the log", failingTest: corruptionScenario,
+		mutation: `e = &pb.Entry{Index: e.Index, Term: e.Term}`},
+	{name: "never check the second copy", failingTest: corruptionScenario, mutation: skipStatement},
+	{name: "a missing state was never there", failingTest: corruptionScenario, mutation: forceCondition},
+	{name: "forget dedup", failingTest: circlesScenario, mutation: `again = false`},
+	{name: "dedup by highest sequence", failingTest: circlesScenario,
+		mutation: `for range tx.Scan(incarnationKey(tableOutcomes, w.ID), writeKey(tableOutcomes, w.ID)) { return Outcome{Status: Done, Version: w.ID, Index: index}, nil }`},
+	{name: "base as a number", failingTest: circlesScenario,
+		mutation: `if e.Version.Seq <= t.base.Seq { break }`},
+	{name: "overwrite the rival", failingTest: twoHousesScenario, isQuick: true,
+		mutation: `if there { t.putContent(e.Node, *t.op.Content); e.Size, e.Version = t.op.Content.Size, t.w.ID; t.rewrite(e); return t.at(Done, e) }`},
+	{name: "the earlier change wins", failingTest: circlesScenario, isQuick: true,
+		mutation: `if e.Version != t.base { t.w.Promised, t.w.Accepted = true, 1 }`},
+	{name: "one replica switches one entry too late", failingTest: circlesScenario, isQuick: true,
+		mutation: `if w.Level > (catalog.View{Reader: tx}).Level() && firstTime(w.ID) { w = w.For(1) }`},
+	{name: "forget what was promised", failingTest: twoHousesScenario,
+		mutation: `w.Promised = false; return w.For(level)`},
+	{name: "a folder's digest without what waits here", failingTest: twoHousesScenario, mutation: `open = catalog.Digest{}`},
+	{name: "a branch gives back what the others took", failingTest: twoHousesScenario, mutation: skipStatement},
+	{name: "Has ignores the open writes", failingTest: twoHousesScenario, mutation: skipStatement},
+	{name: "Has ignores the index", failingTest: circlesScenario, mutation: skipStatement},
+	{name: "a mark without the open writes", failingTest: twoHousesScenario, mutation: skipStatement},
+	{name: "a later era has all of an earlier one", failingTest: "TestReadToken_LostWhenTakeoverDropsEntries", mutation: forceCondition},
+	{name: "no mark is ever lost", failingTest: "TestReadToken_LostWithUncommittedWrites", mutation: `if _, err = covers(); err != nil { return ErrBehind }`},
+	{name: "reads go back behind what was vouched for", failingTest: "TestRead_MonotonicWhenLogIsTruncated", mutation: skipStatement},
+	{name: "another holder goes back behind what was vouched for", failingTest: "TestRead_MonotonicWhenHolderChanges", mutation: skipStatement},
+	{name: "a mark is a term and an index", failingTest: "TestReadToken_LostAfterDiskRollback", mutation: forceCondition},
+	{name: "a holder that lags passes the barrier", failingTest: "TestBarrier_AtBoxWithoutReplica", mutation: skipStatement},
+	{name: "a makeshift passes a barrier", failingTest: "TestBarrier_FailsWhileServingStaleState", mutation: skipStatement},
+	{name: "a start believes any wall", failingTest: "TestRandomClocks", mutation: skipStatement},
+	{name: "a folder takes the unseen along", failingTest: "TestRemoveFolder_KeepsUnseenFiles", mutation: `return false`},
+	{name: "no promises at level 1", failingTest: "TestEarlyAck_HoldsAtLevel1", mutation: forceCondition},
+	{name: "a journal without seals", failingTest: "TestJournal_SalvagesReadableWrites", mutation: skipStatement},
+	{name: "a missing journal was never there", failingTest: "TestJournal_SurvivesLossOfItsDirectory",
+		mutation: `if suffix != statedir.DotDB { continue }`},
+	{name: "the catalog's time by the wall", failingTest: "TestRandomClocks", mutation: `w.Now = w.Time`},
+	{name: "fence off", failingTest: "TestLoop_RejectsInvalidRaftMessages", mutation: `m.To = new(uint64(g.id))`},
+	{name: "believe whoever has committed more", failingTest: "TestRollback_DivergedWritesAreMergedBack", mutation: forceCondition},
+	{name: "take a snapshot unseen", failingTest: "TestRandomCards", mutation: forceCondition},
+	{name: "give way without a branch", failingTest: "TestRandomCards", mutation: `return nil`},
+	{name: "a floor above what a branch has", failingTest: "TestRandomCards", mutation: forceCondition},
+	{name: "a number at two boxes stays so", failingTest: "TestDivergence_ResolvesDuplicateReplicaID", mutation: skipStatement},
+	{name: "complete without comparing", failingTest: "TestDivergence_OutlierAdoptsPeerState", mutation: `return true`},
+	{name: "vote below the count", failingTest: "TestRollback_NoElectionBelowWatermark", mutation: `return true`},
+	{name: "drop what raft takes back", failingTest: "TestRollback_TruncatedWriteIsProposedAgain", mutation: skipStatement},
+	{name: "promote with missing chunks", failingTest: "TestPromotion_RequiresAllChunks", mutation: skipStatement},
+	{name: "let a voter go whose chunks nobody has", failingTest: "TestVoterSwap_WaitsUntilChunksAreReplicated", mutation: forceCondition},
+	{name: "part before the votes have moved", failingTest: "TestRandomPartings", mutation: skipStatement},
+	{name: "records change while they are handed over", failingTest: "TestRandomMarriages", mutation: skipStatement},
+	{name: "a twin waits for the voters of before", failingTest: "TestCircleMerge_SharedSpaceIgnoresFormerVoters", mutation: `return true`},
+	{name: "a refusal takes the copy at once", failingTest: "TestRandomRefusals", mutation: `return nil`},
+	{name: "a notice by the clock on the wall", failingTest: "TestRandomRefusals",
+		mutation: `if n.Said != 0 && !n.Over() { r.ran = time.Duration(ns.now().UnixMilli()-n.Said)*time.Millisecond - time.Duration(n.Hours)*ns.cfg.NoticeHour }`},
+	{name: "a copy that has begun counts as whole", failingTest: "TestRefusal_KeepsCopyUntilReplacementIsComplete", mutation: forceCondition},
+	{name: "an old notice holds for the last copy", failingTest: "TestRefusal_HouseLossRestartsNoticePeriod", mutation: `told = true`},
+	{name: "a copy that comes back is thrown away", failingTest: "TestLostSpace_RestoredByReturningBox",
+		mutation: `loss = &directory.Vacancy{Refused: []ident.BoxID{sw.cfg.Box}}`},
+	{name: "leave a lost space with a branch lost", failingTest: "TestMerge_RestoresSpaceThatOnlyTheBranchHas", mutation: skipStatement},
+	{name: "wait for a voter that was replaced", failingTest: "TestMerge_RightAfterTakeoverBeginsAnEra", mutation: `replaced = false`},
+	{name: "a tick comes too late", failingTest: "TestMarkSpaceLost_WillingBoxSavesLastCopy", testPackage: "fsm/circlestate", mutation: skipStatement},
+	{name: "an offline house counts as a backup", failingTest: circlesScenario, mutation: `return !h.Gone && !h.Had.IsZero()`},
+	{name: "follow a leader that has left the circle", failingTest: "TestStolenLeader_IsReplaced", mutation: skipStatement},
+	{name: "listen to a stolen box", failingTest: "TestStolenLeader_IsReplaced", mutation: skipStatement},
+	{name: "simultaneous signatures stay apart", failingTest: "TestStolenLeader_IsReplaced", mutation: forceCondition},
+	{name: "credentials outlive the theft of their box", failingTest: "TestStolen_RevokesAndQueuesCredentials", testPackage: "../appliance/appliancetest", mutation: skipStatement},
+	{name: "take Digest hashes that a stolen box has", failingTest: "TestStolen_RevokesAndQueuesCredentials", testPackage: "../appliance/appliancetest", mutation: skipStatement},
+	{name: "an app password administers the box", failingTest: "TestAccess_TableCoversAllRoutes", testPackage: "../appliance/appliancetest", mutation: skipStatement},
+	{name: "serve plain HTTP to the internet", failingTest: "TestAccess_PlainHTTPFromTheInternetIsRefused", testPackage: "../appliance/appliancetest", mutation: skipStatement},
+	{name: "answer before catching up", failingTest: "TestDAV_WaitsForTheBoxToCatchUp", testPackage: "../appliance/appliancetest", mutation: forceCondition},
+	{name: "the fingerprint ignores lost history", failingTest: "TestFingerprint_ChangesWhenHistoryMayBeLost", testPackage: "../appliance/appliancetest", mutation: forceCondition},
+	{name: "a restored box keeps its fingerprint", failingTest: "TestFingerprint_ChangesWhenHistoryMayBeLost", testPackage: "../appliance/appliancetest", mutation: `alone = false`},
+	{name: "the newer edit replaces the older one", failingTest: "TestMerge_KeepsBothEdits", testPackage: "../appliance/feature/organizer", mutation: `merged, conflict = a, false`},
+	{name: "two voters in a house", failingTest: circlesScenario, mutation: forceCondition},
+	{name: "the name before the bytes", failingTest: circlesScenario, mutation: `return m.Voters(), nil`},
+	{name: "acknowledge before the second house", failingTest: circlesScenario,
+		mutation: `if !s.apart() { return catalog.Outcome{Status: catalog.Done, Version: p.ID}, 2, nil }`},
+	{name: "read without ReadIndex", failingTest: circlesScenario,
+		mutation: `if s.here() != nil { return nil }`},
+	{name: "lose the vote on restart", failingTest: "TestVote_SurvivesPowerCut", mutation: `h.vote = 0`},
+	{name: "takeover without the log's tail", failingTest: "TestPartition_DurableWriteIsReadableAtLastHouse", mutation: skipStatement},
+	{name: "go on without asking after a lost log", failingTest: "TestVouch_LearnerVouchesForSoleVoter", mutation: skipStatement},
+	{name: "garbage collection ignores journals", failingTest: "TestGC_KeepsChunksOfPendingWrites", mutation: skipStatement},
+	{name: "garbage collection ignores logs", failingTest: "TestGC_KeepsChunksOfPendingWrites", mutation: skipStatement},
+	{name: "garbage goes while chunks are missing", failingTest: "TestGC_BlockedBySnapshotsAndMissingChunks", mutation: skipStatement},
+	{name: "clear without asking the others", failingTest: "TestImmediateGC_KeepsChunksOfActiveUploads", mutation: skipStatement},
+	{name: "clear without a barrier", failingTest: "TestImmediateGC_KeepsPushedChunks", mutation: skipStatement},
+	{name: "what other boxes send passes the keeper's word", failingTest: "TestRandomRoom", mutation: `return rs.cfg.Chunks.PutNamed(h, b)`},
+	{name: "others fill the keeper's part", failingTest: "TestQuota_ReservesSpaceForKeeper", mutation: skipStatement},
+	{name: "the plan hears no sizes", failingTest: "TestQuota_CopyMovesToHouseWithFreeSpace", mutation: skipStatement},
+	{name: "the plan goes by a figure from before", failingTest: "TestQuota_CopyMovesToHouseWithFreeSpace", mutation: forceCondition},
+	{name: "a figure from before holds unconfirmed", failingTest: "TestQuota_CopyMovesToHouseWithFreeSpace", mutation: forceCondition},
+	{name: "a copy that was given up goes unconfirmed", failingTest: "TestQuota_FormerCopyDeletedOnlyIfTwoHousesConfirm", mutation: skipStatement},
+	{name: "a person's room bounds no upload", failingTest: "TestQuota_RejectsUserOverLimit", mutation: forceCondition},
+	{name: "trust what a disk confirmed", failingTest: "TestRestart_RefetchesChunksLostByLyingDisk", mutation: skipStatement},
+	{name: "garbage collection ignores uploads", failingTest: "TestGC_RemovesExactlyTheGarbage", mutation: skipStatement},
+	{name: "garbage collection ignores catalogs", failingTest: "TestGC_RemovesExactlyTheGarbage", mutation: skipStatement},
 }
 
 var mutantFlag = flag.String("mutant", "", "the name of the only mutant that TestMutants tries")
 
 // TestMutantsFit guards that every mistake can still be planted.
 func TestMutantsFit(t *testing.T) {
-	if _, err := planted(); err != nil {
+	if _, err := injectAllMutants(); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -163,7 +163,7 @@ func TestMutantsFit(t *testing.T) {
 // buildMutants compiles a package's tests with all mistakes planted.
 func buildMutants(t *testing.T, pkg string) (binary string) {
 	t.Helper()
-	files, err := planted()
+	files, err := injectAllMutants()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,19 +199,19 @@ func buildMutants(t *testing.T, pkg string) (binary string) {
 func TestMutants(t *testing.T) {
 	seeds := cmp.Or(*seedsFlag, 200)
 	binaries := map[string]string{"": buildMutants(t, "")}
-	if out, err := runMutant(t, binaries[""], mutant{name: "none", story: two}, 2); err != nil {
+	if out, err := runMutant(t, binaries[""], mutant{name: "none", failingTest: twoHousesScenario}, 2); err != nil {
 		t.Fatalf("without a mistake: %v\n%s", err, out)
 	}
 	tried := 0
 	for _, m := range mutants {
-		if *mutantFlag != m.name && (*mutantFlag != "" || !m.quick && !testtier.Night) {
+		if *mutantFlag != m.name && (*mutantFlag != "" || !m.isQuick && !testtier.Night) {
 			continue
 		}
 		tried++
-		if binaries[m.in] == "" {
-			binaries[m.in] = buildMutants(t, m.in)
+		if binaries[m.testPackage] == "" {
+			binaries[m.testPackage] = buildMutants(t, m.testPackage)
 		}
-		binary := binaries[m.in]
+		binary := binaries[m.testPackage]
 		t.Run(strings.ReplaceAll(m.name, " ", "-"), func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()
@@ -219,8 +219,8 @@ func TestMutants(t *testing.T) {
 			if err == nil {
 				t.Fatalf("not caught by %d seeds", seeds)
 			}
-			seed, why := verdict(out)
-			fmt.Printf("mutant: %-45s caught by %s, seed %s, after %.0f s: %s\n", m.name, m.story, seed, time.Since(began).Seconds(), why)
+			seed, why := parseFailure(out)
+			fmt.Printf("mutant: %-45s caught by %s, seed %s, after %.0f s: %s\n", m.name, m.failingTest, seed, time.Since(began).Seconds(), why)
 		})
 	}
 	if tried == 0 {
@@ -232,8 +232,8 @@ func TestMutants(t *testing.T) {
 func runMutant(t *testing.T, binary string, m mutant, seeds uint64) (string, error) {
 	ctx, end := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer end()
-	run := exec.CommandContext(ctx, binary, "-test.run", "^"+m.story+"$", "-test.v", "-test.failfast")
-	if run.Dir = m.in; m.in == "" {
+	run := exec.CommandContext(ctx, binary, "-test.run", "^"+m.failingTest+"$", "-test.v", "-test.failfast")
+	if run.Dir = m.testPackage; m.testPackage == "" {
 		run.Args = append(run.Args, "-seeds", fmt.Sprint(seeds))
 	}
 	run.Env = append(os.Environ(), "REDHEN_MISTAKE="+m.name)
@@ -241,8 +241,8 @@ func runMutant(t *testing.T, binary string, m mutant, seeds uint64) (string, err
 	return string(out), err
 }
 
-// verdict finds the seed that failed, the last one begun, and what it failed by.
-func verdict(out string) (seed, why string) {
+// parseFailure finds the seed that failed, the last one begun, and what it failed by.
+func parseFailure(out string) (seed, why string) {
 	lines := strings.Split(out, "\n")
 	seed, why = "-", "see its output"
 	for _, l := range lines {

@@ -26,27 +26,27 @@ import (
 // Node is one box's part in all its shards. Its exported methods are safe for
 // concurrent use; they work between Open and the end of Run.
 type Node struct {
-	*base
+	*nodeCore
 
 	// The parts, from the lowest to the highest. Each names those that it needs, and none knows the Node.
-	loop      *loop
-	settler   *settler
-	diary     *diary
-	planner   *planner
-	copies    *copies
-	counter   *counter
-	prefetch  *prefetcher
-	spaces    *spaces
-	branches  *branches
-	roots     *roots
-	upkeep    *upkeep
-	room      *room
-	reporter  *reporter
-	notices   *notices
-	lifecycle *lifecycle
-	eras      *eras
-	healer    *healer
-	steward   *steward
+	loop             *raftLoop
+	proposer         *entryProposer
+	eventLog         *eventLogger
+	planner          *placementPlanner
+	stateTransfer    *stateTransfer
+	watermarkUpdater *watermarkUpdater
+	prefetcher       *chunkPrefetcher
+	spaces           *spaceRegistry
+	branches         *branchMerger
+	gcRoots          *gcRoots
+	maintenance      *maintenanceRunner
+	reclaimer        *diskReclaimer
+	reporter         *statusReporter
+	evictions        *evictionManager
+	lifecycle        *replicaLifecycle
+	eras             *eraManager
+	repairer         *replicaRepairer
+	reconciler       *replicaReconciler
 }
 
 // Open reads what the box has on disk. Nothing moves before Run.
@@ -56,98 +56,100 @@ func Open(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	if err := n.openAll(); err != nil {
-		n.stop()
+		n.cancelLifetime()
 		n.close()
 		return nil, fmt.Errorf("open node: %w", err)
 	}
-	n.upkeep.open()
-	n.counter.open()
-	n.rations.guess()
-	n.serve()
+	n.maintenance.open()
+	n.watermarkUpdater.open()
+	n.quotas.estimateUsage()
+	n.registerServices()
 	return n, nil
 }
 
 // newNode returns a Node that has not looked at its disk.
 func newNode(cfg Config) (*Node, error) {
-	b, err := newBase(cfg)
+	b, err := newNodeCore(cfg)
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{base: b, loop: newLoop(b), copies: &copies{b}}
-	n.settler = &settler{base: b, loop: n.loop, waiting: map[awaited][]chan entry.Result{}, leaders: map[ident.ShardID]ident.BoxID{}}
-	n.diary = &diary{b, n.settler, untold{news: make(chan struct{}, 1)}}
-	n.planner = &planner{base: b, settler: n.settler}
-	n.counter = &counter{b, n.copies}
-	n.prefetch = &prefetcher{base: b, wake: make(chan struct{}, prefetchWith)}
-	n.spaces = newSpaces(b, n.loop, n.settler, n.diary)
-	n.branches = &branches{base: b, settler: n.settler, planner: n.planner, copies: n.copies, spaces: n.spaces}
-	n.roots = &roots{base: b, loop: n.loop, spaces: n.spaces, branches: n.branches, bygone: map[ident.ShardID]ident.ReplicaID{}}
-	n.upkeep = &upkeep{base: b, roots: n.roots}
-	n.room = newRoom(b, n.diary, n.spaces, n.roots, n.upkeep)
-	n.reporter = &reporter{base: b, loop: n.loop, spaces: n.spaces, branches: n.branches, upkeep: n.upkeep}
-	n.notices = &notices{base: b, settler: n.settler, reporter: n.reporter, held: map[ident.ShardID]int{}}
-	n.lifecycle = &lifecycle{b, n.loop, n.diary, n.branches}
-	n.eras = &eras{b, n.loop, n.settler, n.copies, n.branches, n.reporter, n.lifecycle}
-	n.healer = &healer{b, n.loop, n.settler, n.copies, n.spaces, n.reporter, n.lifecycle, n.eras}
-	n.steward = &steward{base: b, loop: n.loop, settler: n.settler, spaces: n.spaces, upkeep: n.upkeep, lifecycle: n.lifecycle, eras: n.eras}
-	n.wire()
+	n := &Node{nodeCore: b, loop: newRaftLoop(b), stateTransfer: &stateTransfer{b}}
+	n.proposer = &entryProposer{nodeCore: b, loop: n.loop, waiters: map[waiterKey][]chan entry.Result{}, knownLeaders: map[ident.ShardID]ident.BoxID{}}
+	n.eventLog = &eventLogger{b, n.proposer, pendingFileEvents{wake: make(chan struct{}, 1)}}
+	n.planner = &placementPlanner{nodeCore: b, proposer: n.proposer}
+	n.watermarkUpdater = &watermarkUpdater{b, n.stateTransfer}
+	n.prefetcher = &chunkPrefetcher{nodeCore: b, wake: make(chan struct{}, prefetchWorkers)}
+	n.spaces = newSpaceRegistry(b, n.loop, n.proposer, n.eventLog)
+	n.branches = &branchMerger{nodeCore: b, proposer: n.proposer, planner: n.planner, stateTransfer: n.stateTransfer, spaces: n.spaces}
+	n.gcRoots = &gcRoots{nodeCore: b, loop: n.loop, spaces: n.spaces, branches: n.branches, clearedReplicas: map[ident.ShardID]ident.ReplicaID{}}
+	n.maintenance = &maintenanceRunner{nodeCore: b, gcRoots: n.gcRoots}
+	n.reclaimer = newDiskReclaimer(b, n.eventLog, n.spaces, n.gcRoots, n.maintenance)
+	n.reporter = &statusReporter{nodeCore: b, loop: n.loop, spaces: n.spaces, branches: n.branches, maintenance: n.maintenance}
+	n.evictions = &evictionManager{nodeCore: b, proposer: n.proposer, reporter: n.reporter, stateSeenAtRosterLen: map[ident.ShardID]int{}}
+	n.lifecycle = &replicaLifecycle{b, n.loop, n.eventLog, n.branches}
+	n.eras = &eraManager{b, n.loop, n.proposer, n.stateTransfer, n.branches, n.reporter, n.lifecycle}
+	n.repairer = &replicaRepairer{b, n.loop, n.proposer, n.stateTransfer, n.spaces, n.reporter, n.lifecycle, n.eras}
+	n.reconciler = &replicaReconciler{nodeCore: b, loop: n.loop, proposer: n.proposer, spaces: n.spaces, maintenance: n.maintenance, lifecycle: n.lifecycle, eras: n.eras}
+	n.wireComponents()
 	return n, nil
 }
 
-// wire lays every way from a part to one above it.
-func (n *Node) wire() {
-	n.spaces.room = n.room
-	n.planner.notices = n.notices
-	n.on = events{
-		beat:         n.eras.offerAll,
-		follow:       n.steward.followCircle,
-		damaged:      n.lifecycle.reopen,
-		logGone:      n.lifecycle.logGone,
-		waits:        n.healer.heal,
-		parted:       n.eras.part,
-		clash:        n.planner.renumber,
-		circleNews:   n.steward.circleNews,
-		applied:      n.settler.applied,
-		switched:     n.diary.switched,
-		dropped:      func(id ident.ShardID, ws []catalog.Write) { n.Space(id).offerFound(ws) },
-		slowSearch:   n.spaces.wantSieve,
-		wantsRoom:    n.room.clearSoon,
-		roomPromised: n.room.promised,
+// wireComponents lays every way from a part to one above it.
+func (n *Node) wireComponents() {
+	n.spaces.reclaimer = n.reclaimer
+	n.planner.evictions = n.evictions
+	n.hooks = eventHooks{
+		onHeartbeat:         n.eras.proposeErasForSpaces,
+		reconcile:           n.reconciler.reconcileAll,
+		onStateCorrupt:      n.lifecycle.reopen,
+		onLogLost:           n.lifecycle.handleLostLog,
+		onNeedsRepair:       n.repairer.startRepair,
+		onDiverged:          n.eras.handleDivergence,
+		onReplicaIDClash:    n.planner.reassignClashingIDs,
+		onCircleChanged:     n.reconciler.scheduleReconcile,
+		onApplied:           n.proposer.onApplied,
+		onLevelUpgraded:     n.eventLog.reportLevelUpgrade,
+		onWritesDropped:     func(id ident.ShardID, ws []catalog.Write) { n.Space(id).proposeRecoveredWrites(ws) },
+		onSlowSearch:        n.spaces.requestNameIndex,
+		requestReclaim:      n.reclaimer.requestReclaim,
+		isFreeSpaceReserved: n.reclaimer.isFreeSpaceReserved,
 	}
-	n.recovery = recovery.Box{
-		Folder: n.folder, HasBytes: n.contents.hasBytes, Branched: n.branches.open,
-		Outbox: func(id ident.ShardID) *outbox.Outbox { return n.Space(id).out },
-		Send:   func(id ident.ShardID, ps []*outbox.Write) { n.Space(id).dispatch(ps...) },
+	n.recovery = recovery.Recoverer{
+		Folder: n.replicaDir, HasContent: n.contents.hasContent, OnBranchCreated: n.branches.open,
+		Outbox:     func(id ident.ShardID) *outbox.Outbox { return n.Space(id).outbox },
+		SendWrites: func(id ident.ShardID, ps []*outbox.PendingWrite) { n.Space(id).startSending(ps...) },
 	}
 }
 
 // openAll opens the replicas and the journals found on disk.
 func (n *Node) openAll() error {
-	return replicadir.InOrder([]func() error{
-		func() error { return vfs.OS{}.MkdirAll(n.folder.Dir) },
+	return replicadir.RunSteps([]func() error{
+		func() error { return vfs.OS{}.MkdirAll(n.replicaDir.Dir) },
 		n.spaces.openJournals,
 		func() error {
-			return n.recovery.Start(n.cfg.Remains, func(r *replicadir.Replica, found replicadir.Condition) { n.replicas.put(n.lifecycle.takeUp(r, found)) })
+			return n.recovery.Start(n.cfg.CircleRemains, func(r *replicadir.Replica, found replicadir.OpenResult) {
+				n.replicas.put(n.lifecycle.replicaFromFiles(r, found))
+			})
 		},
 		n.branches.openAll,
-		n.spaces.openTails,
+		n.spaces.adoptLogTails,
 	})
 }
 
-// serve registers what this box answers.
-func (n *Node) serve() {
+// registerServices registers what this box answers.
+func (n *Node) registerServices() {
 	n.cfg.Net.Receive(n.loop.receive)
-	peer.Serve(n.line, serviceSettle, n.settler.serve)
-	peer.Serve(n.line, serviceRead, n.spaces.serveRead)
-	peer.Serve(n.line, serviceState, n.copies.serve)
-	peer.Serve(n.line, serviceStatus, n.reporter.serve)
-	peer.Serve(n.line, serviceVouch, n.healer.serveVouch)
-	peer.Serve(n.line, serviceHint, n.prefetch.serve)
-	peer.ServeList(n.line, serviceRelied, n.roots.serveRelied)
-	peer.ServeList(n.line, serviceKeeps, n.roots.serveKeeps)
-	peer.ServeList(n.line, serviceFree, n.room.serveFree)
-	peer.ServeList(n.line, serviceRoom, n.room.serve)
-	peer.ServeList(n.line, serviceWeigh, n.spaces.serveWeigh)
+	peer.Serve(n.rpc, servicePropose, n.proposer.serve)
+	peer.Serve(n.rpc, serviceRead, n.spaces.serveRead)
+	peer.Serve(n.rpc, serviceState, n.stateTransfer.serve)
+	peer.Serve(n.rpc, serviceStatus, n.reporter.serve)
+	peer.Serve(n.rpc, serviceVouch, n.repairer.serveVouch)
+	peer.Serve(n.rpc, servicePrefetchHint, n.prefetcher.serve)
+	peer.ServeList(n.rpc, serviceInFlightChunks, n.gcRoots.serveInFlightChunks)
+	peer.ServeList(n.rpc, serviceListChunks, n.gcRoots.serveListChunks)
+	peer.ServeList(n.rpc, serviceFreeSpace, n.reclaimer.serveFreeSpace)
+	peer.ServeList(n.rpc, serviceReclaim, n.reclaimer.serve)
+	peer.ServeList(n.rpc, servicePurgeEstimate, n.spaces.servePurgeEstimate)
 }
 
 // Run drives everything until ctx ends, then hands leadership away and closes
@@ -156,31 +158,31 @@ func (n *Node) Run(ctx context.Context) error {
 	close(n.started)
 	defer n.close()
 	defer n.tasks.Wait()
-	defer n.endWalks()
-	defer n.stop()
+	defer n.abortStateScans()
+	defer n.cancelLifetime()
 	reps := n.replicas.all()
-	n.spaces.resume() // before a replica that is healed adds writes, which it sends itself
+	n.spaces.resumePendingWrites() // before a replica that is healed adds writes, which it sends itself
 	for _, rep := range reps {
 		if err := n.lifecycle.start(rep); err != nil {
 			return err
 		}
 	}
-	n.steward.followCircle()
-	n.spawn(n.healer.findCircle)
+	n.reconciler.reconcileAll()
+	n.spawn(n.repairer.recoverCircleShard)
 	n.spawn(n.planner.run)
-	n.spawn(n.counter.run)
-	n.spawn(n.counter.keepSaving)
-	n.spawn(n.counter.watchBehind)
-	n.spawn(func(ctx context.Context) { n.branches.run(ctx, n.steward.dropRemoved) })
-	n.spawn(n.spaces.keepTidy)
-	n.spawn(n.spaces.keepSieves)
-	n.spawn(n.steward.watchEnded)
-	n.spawn(n.notices.count)
-	n.spawn(n.room.keepClearing)
-	n.spawn(n.room.keepCounting)
-	n.spawn(n.diary.run)
-	n.prefetch.start()
-	n.upkeep.start()
+	n.spawn(n.watermarkUpdater.run)
+	n.spawn(n.watermarkUpdater.runSaver)
+	n.spawn(n.watermarkUpdater.watchLaggingReplicas)
+	n.spawn(func(ctx context.Context) { n.branches.run(ctx, n.reconciler.cleanUpPurgedSpaces) })
+	n.spawn(n.spaces.runCatalogTidy)
+	n.spawn(n.spaces.runNameIndexer)
+	n.spawn(n.reconciler.watchEndedSpaces)
+	n.spawn(n.evictions.runNoticeTimers)
+	n.spawn(n.reclaimer.runGarbageClearing)
+	n.spawn(n.reclaimer.runUsageCounter)
+	n.spawn(n.eventLog.run)
+	n.prefetcher.start()
+	n.maintenance.start()
 	return n.loop.run(ctx)
 }
 
@@ -189,19 +191,19 @@ func (n *Node) Close() {
 	select {
 	case <-n.started:
 	default:
-		n.stop()
+		n.cancelLifetime()
 		n.tasks.Wait()
 		n.close()
 	}
 }
 
-// endWalks keeps whatever reads a whole state from holding up the stop.
-func (n *Node) endWalks() {
+// abortStateScans keeps whatever reads a whole state from holding up the stop.
+func (n *Node) abortStateScans() {
 	for _, rep := range n.replicas.all() {
-		rep.State.EndWalks()
+		rep.State.AbortLongScans()
 	}
 	for _, b := range n.branches.all() {
-		b.state.EndWalks()
+		b.state.AbortLongScans()
 	}
 }
 

@@ -21,28 +21,28 @@ import (
 	"redhen/raftnode/raftnodetest/seeded"
 )
 
-func logger() *slog.Logger {
+func testLogger() *slog.Logger {
 	if os.Getenv("REDHEN_TEST_LOG") == "" {
 		return nil
 	}
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// inCircle runs a test in simulated time with boxes of the given names, one house each.
-func inCircle(t *testing.T, names []string, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
-	inCircleOf(t, raftnodetest.Config{}, names, fn)
+// withCircle runs a test in simulated time with boxes of the given names, one house each.
+func withCircle(t *testing.T, names []string, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
+	withCircleConfig(t, raftnodetest.Config{}, names, fn)
 }
 
-func inCircleOf(t *testing.T, cfg raftnodetest.Config, names []string, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
+func withCircleConfig(t *testing.T, cfg raftnodetest.Config, names []string, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
 	if cfg.Seed = 1; cfg.Logger == nil {
-		cfg.Logger = logger()
+		cfg.Logger = testLogger()
 	}
 	seeded.Run(t, cmp.Or(*seedFlag, 1), func(t *testing.T) {
 		c := raftnodetest.New(t, cfg)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		for _, name := range names {
-			if _, err := c.Add(ctx, name, name+" house"); err != nil {
+			if _, err := c.AddBox(ctx, name, name+" house"); err != nil {
 				t.Fatalf("add %s: %v", name, err)
 			}
 		}
@@ -51,21 +51,21 @@ func inCircleOf(t *testing.T, cfg raftnodetest.Config, names []string, fn func(t
 	})
 }
 
-// newSpace makes a space and waits until every box that should vote does.
-func newSpace(t *testing.T, ctx context.Context, c *raftnodetest.Circle, voters int) ident.ShardID {
+// createSpace makes a space and waits until every box that should vote does.
+func createSpace(t *testing.T, ctx context.Context, c *raftnodetest.Circle, voters int) ident.ShardID {
 	t.Helper()
-	space, err := c.All()[0].NewSpace(ctx, "files")
+	space, err := c.AllBoxes()[0].CreateSpace(ctx, "files")
 	if err != nil {
 		t.Fatal(err)
 	}
-	waitVoters(t, ctx, c, space, voters)
+	waitForVoterCount(t, ctx, c, space, voters)
 	return space
 }
 
-func waitVoters(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard ident.ShardID, voters int) {
+func waitForVoterCount(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard ident.ShardID, voters int) {
 	t.Helper()
-	until(t, ctx, fmt.Sprintf("%d voters of %s", voters, shard), func() bool {
-		for _, b := range c.All() {
+	waitUntil(t, ctx, fmt.Sprintf("%d voters of %s", voters, shard), func() bool {
+		for _, b := range c.AllBoxes() {
 			if b.Node == nil {
 				continue
 			}
@@ -80,7 +80,7 @@ func waitVoters(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard
 						n++
 					}
 				}
-				if sh.Shard == shard && sh.Leads && n == voters {
+				if sh.Shard == shard && sh.IsLeader && n == voters {
 					return true
 				}
 			}
@@ -89,26 +89,26 @@ func waitVoters(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard
 	})
 }
 
-// waitAllVote waits until each of these boxes knows that all of them vote, that nobody else
+// waitUntilAllVote waits until each of these boxes knows that all of them vote, that nobody else
 // does (none that burnt), and that no others are needed. Of one voter that becomes several the first alone
 // decides that: one that is cut off at that moment leaves behind who does not know that he votes.
-func waitAllVote(t *testing.T, ctx context.Context, boxes []*raftnodetest.Box, shard ident.ShardID) {
+func waitUntilAllVote(t *testing.T, ctx context.Context, boxes []*raftnodetest.Box, shard ident.ShardID) {
 	t.Helper()
 	all := map[ident.BoxID]bool{}
 	for _, b := range boxes {
 		all[b.Key.BoxID()] = true
 	}
-	until(t, ctx, fmt.Sprintf("all %d know that they vote in %s", len(boxes), shard), func() bool {
+	waitUntil(t, ctx, fmt.Sprintf("all %d know that they vote in %s", len(boxes), shard), func() bool {
 		return !slices.ContainsFunc(boxes, func(b *raftnodetest.Box) bool {
-			return !maps.Equal(votersAt(ctx, b, shard), all) || b.Node.Between(shard)
+			return !maps.Equal(knownVoters(ctx, b, shard), all) || b.Node.IsInJointConfig(shard)
 		})
 	})
 }
 
-// votersAt are the boxes that vote as far as a box knows; none when it cannot tell. One that has
+// knownVoters are the boxes that vote as far as a box knows; none when it cannot tell. One that has
 // a new number, and still the members of before, does not vote under that.
-func votersAt(ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) map[ident.BoxID]bool {
-	n, err := b.Running()
+func knownVoters(ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) map[ident.BoxID]bool {
+	n, err := b.RunningNode()
 	if err != nil {
 		return nil
 	}
@@ -127,7 +127,7 @@ func votersAt(ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) map
 	return voters
 }
 
-func until(t *testing.T, ctx context.Context, what string, ok func() bool) {
+func waitUntil(t *testing.T, ctx context.Context, what string, ok func() bool) {
 	t.Helper()
 	end := time.Now().Add(2 * time.Minute)
 	for !ok() {
@@ -140,21 +140,21 @@ func until(t *testing.T, ctx context.Context, what string, ok func() bool) {
 
 func mustPut(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, name string, data []byte) int {
 	t.Helper()
-	out, kept, err := b.Put(ctx, space, name, data)
+	out, copies, err := b.Put(ctx, space, name, data)
 	if err != nil {
 		t.Fatalf("put %s at %s: %v", name, b.Name, err)
 	}
 	if out.Status != catalog.Done {
 		t.Fatalf("put %s at %s: %v", name, b.Name, out.Status)
 	}
-	return kept
+	return copies
 }
 
 func mustGet(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID, name string, want []byte) {
 	t.Helper()
 	var got []byte
 	var err error
-	until(t, ctx, fmt.Sprintf("%s at %s", name, b.Name), func() bool {
+	waitUntil(t, ctx, fmt.Sprintf("%s at %s", name, b.Name), func() bool {
 		got, err = b.Get(ctx, space, name)
 		return err == nil
 	})
@@ -163,7 +163,7 @@ func mustGet(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident
 	}
 }
 
-func pattern(n int) []byte {
+func patternBytes(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
 		b[i] = byte(i*7 + i>>10)
@@ -171,76 +171,76 @@ func pattern(n int) []byte {
 	return b
 }
 
-func TestOneBoxKeepsFiles(t *testing.T) {
-	inCircle(t, []string{"a"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		space := newSpace(t, ctx, c, 1)
+func TestSingleBox_FilesSurviveRestart(t *testing.T) {
+	withCircle(t, []string{"a"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		space := createSpace(t, ctx, c, 1)
 		a := c.Box("a")
-		if kept := mustPut(t, ctx, a, space, "small", []byte("hen")); kept != 1 {
-			t.Errorf("kept in %d houses, want 1: there is only one", kept)
+		if copies := mustPut(t, ctx, a, space, "small", []byte("hen")); copies != 1 {
+			t.Errorf("kept in %d houses, want 1: there is only one", copies)
 		}
-		mustPut(t, ctx, a, space, "large", pattern(3<<20+17))
+		mustPut(t, ctx, a, space, "large", patternBytes(3<<20+17))
 		a.Stop()
 		if err := a.Start(); err != nil {
 			t.Fatal(err)
 		}
 		mustGet(t, ctx, a, space, "small", []byte("hen"))
-		mustGet(t, ctx, a, space, "large", pattern(3<<20+17))
+		mustGet(t, ctx, a, space, "large", patternBytes(3<<20+17))
 	})
 }
 
-func TestACircleGrowsByItself(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 3)
-		space := newSpace(t, ctx, c, 3)
-		for i, b := range c.All() {
+func TestCircle_ReplicatesToNewBoxes(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		space := createSpace(t, ctx, c, 3)
+		for i, b := range c.AllBoxes() {
 			name := fmt.Sprintf("from %s", b.Name)
-			if kept := mustPut(t, ctx, b, space, name, pattern(i*700_000+1)); kept < 2 {
-				t.Errorf("%s: kept in %d houses, want 2 or more", name, kept)
+			if copies := mustPut(t, ctx, b, space, name, patternBytes(i*700_000+1)); copies < 2 {
+				t.Errorf("%s: kept in %d houses, want 2 or more", name, copies)
 			}
 		}
-		for i, from := range c.All() {
-			for _, at := range c.All() {
-				mustGet(t, ctx, at, space, fmt.Sprintf("from %s", from.Name), pattern(i*700_000+1))
+		for i, from := range c.AllBoxes() {
+			for _, at := range c.AllBoxes() {
+				mustGet(t, ctx, at, space, fmt.Sprintf("from %s", from.Name), patternBytes(i*700_000+1))
 			}
 		}
 	})
 }
 
-func TestAHouseBurnsAndIsReplaced(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 3)
-		space := newSpace(t, ctx, c, 3)
+func TestCircle_ReplacesDestroyedHouse(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		space := createSpace(t, ctx, c, 3)
 		a, b := c.Box("a"), c.Box("b")
 		for i := range 20 {
-			if kept := mustPut(t, ctx, a, space, fmt.Sprintf("f%d", i), pattern(i*60_000+1)); kept < 2 {
-				t.Fatalf("f%d: kept in %d houses", i, kept)
+			if copies := mustPut(t, ctx, a, space, fmt.Sprintf("f%d", i), patternBytes(i*60_000+1)); copies < 2 {
+				t.Fatalf("f%d: kept in %d houses", i, copies)
 			}
 		}
-		if err := a.Burn(); err != nil {
+		if err := a.Destroy(); err != nil {
 			t.Fatal(err)
 		}
 		for i := range 20 {
-			mustGet(t, ctx, b, space, fmt.Sprintf("f%d", i), pattern(i*60_000+1))
+			mustGet(t, ctx, b, space, fmt.Sprintf("f%d", i), patternBytes(i*60_000+1))
 		}
 		mustPut(t, ctx, b, space, "after the fire", []byte("still here"))
-		d, err := c.Add(ctx, "d", "d house")
+		d, err := c.AddBox(ctx, "d", "d house")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Gone(ctx, "a", d.Key.BoxID()); err != nil {
+		if err := c.DeclareLost(ctx, "a", d.Key.BoxID()); err != nil {
 			t.Fatal(err)
 		}
-		until(t, ctx, "d holds everything", func() bool { return complete(t, ctx, c, space, d) })
-		waitVoters(t, ctx, c, space, 3)
+		waitUntil(t, ctx, "d holds everything", func() bool { return isCompleteVoter(t, ctx, c, space, d) })
+		waitForVoterCount(t, ctx, c, space, 3)
 		mustGet(t, ctx, d, space, "after the fire", []byte("still here"))
-		mustGet(t, ctx, d, space, "f19", pattern(19*60_000+1))
+		mustGet(t, ctx, d, space, "f19", patternBytes(19*60_000+1))
 	})
 }
 
-// complete reports whether the leader of a shard says that a box has every entry and chunk.
-func complete(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard ident.ShardID, box *raftnodetest.Box) bool {
+// isCompleteVoter reports whether the leader of a shard says that a box has every entry and chunk.
+func isCompleteVoter(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard ident.ShardID, box *raftnodetest.Box) bool {
 	t.Helper()
-	for _, b := range c.All() {
+	for _, b := range c.AllBoxes() {
 		if b.Node == nil {
 			continue
 		}
@@ -250,7 +250,7 @@ func complete(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard i
 		}
 		for _, sh := range st.Shards {
 			for _, m := range sh.Members {
-				if sh.Shard == shard && sh.Leads && m.Box == box.Key.BoxID() && m.Voter && m.Complete() {
+				if sh.Shard == shard && sh.IsLeader && m.Box == box.Key.BoxID() && m.Voter && m.IsComplete() {
 					return true
 				}
 			}
@@ -259,13 +259,13 @@ func complete(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard i
 	return false
 }
 
-func TestReadsAfterABarrierAreTheNewest(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 3)
-		space := newSpace(t, ctx, c, 3)
+func TestBarrier_ReadsSeeLatestWrite(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		space := createSpace(t, ctx, c, 3)
 		for i := range 5 {
 			mustPut(t, ctx, c.Box("a"), space, "x", fmt.Appendf(nil, "%d", i))
-			for _, at := range c.All() {
+			for _, at := range c.AllBoxes() {
 				if err := at.Node.Space(space).Barrier(ctx); err != nil {
 					t.Fatal(err)
 				}
@@ -278,22 +278,22 @@ func TestReadsAfterABarrierAreTheNewest(t *testing.T) {
 	})
 }
 
-func TestAWriteWithoutAQuorumIsKeptHereAndArrivesLater(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 3)
-		space := newSpace(t, ctx, c, 3)
+func TestWrite_JournaledWithoutQuorumAndCommittedLater(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		space := createSpace(t, ctx, c, 3)
 		mustPut(t, ctx, c.Box("a"), space, "before", []byte("1"))
 		a := c.Box("a")
 		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
 		began := time.Now()
-		if kept := mustPut(t, ctx, a, space, "apart", []byte("2")); kept != 1 {
-			t.Errorf("kept in %d houses, want 1", kept)
+		if copies := mustPut(t, ctx, a, space, "apart", []byte("2")); copies != 1 {
+			t.Errorf("kept in %d houses, want 1", copies)
 		}
 		if took := time.Since(began); took > 11*time.Second {
 			t.Errorf("answered after %v, want at most 11 s", took)
 		}
 		mustGet(t, ctx, a, space, "apart", []byte("2"))
-		if _, _, err := a.Node.Space(space).Write(ctx, a.Account, mkdir("insists"), 2); !errors.Is(err, raftnode.ErrNeedsHouse) {
+		if _, _, err := a.Node.Space(space).Write(ctx, a.Account, mkdirOp("insists"), 2); !errors.Is(err, raftnode.ErrNotEnoughHouses) {
 			t.Errorf("a write that insists on two houses: got %v, want ErrNeedsHouse", err)
 		}
 		a.Crash()
@@ -303,13 +303,13 @@ func TestAWriteWithoutAQuorumIsKeptHereAndArrivesLater(t *testing.T) {
 		mustGet(t, ctx, a, space, "apart", []byte("2"))
 		c.Mesh.Heal()
 		mustGet(t, ctx, c.Box("b"), space, "apart", []byte("2"))
-		until(t, ctx, "the journal is empty", func() bool {
+		waitUntil(t, ctx, "the journal is empty", func() bool {
 			st, err := a.Node.Status(ctx)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, sh := range st.Shards {
-				if sh.Pending > 0 {
+				if sh.PendingWrites > 0 {
 					return false
 				}
 			}
@@ -318,17 +318,17 @@ func TestAWriteWithoutAQuorumIsKeptHereAndArrivesLater(t *testing.T) {
 	})
 }
 
-func mkdir(name string) catalog.Op {
+func mkdirOp(name string) catalog.Op {
 	return catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: name}
 }
 
-func TestIdleShardsSleep(t *testing.T) {
-	inCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		waitVoters(t, ctx, c, ident.CircleShard, 3)
-		space := newSpace(t, ctx, c, 3)
+func TestIdleShard_SleepsAndWakesOnWrite(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		space := createSpace(t, ctx, c, 3)
 		mustPut(t, ctx, c.Box("a"), space, "x", []byte("1"))
-		until(t, ctx, "every shard sleeps at every box", func() bool {
-			for _, b := range c.All() {
+		waitUntil(t, ctx, "every shard sleeps at every box", func() bool {
+			for _, b := range c.AllBoxes() {
 				st, err := b.Node.Status(ctx)
 				if err != nil {
 					t.Fatal(err)
@@ -346,12 +346,12 @@ func TestIdleShardsSleep(t *testing.T) {
 	})
 }
 
-func TestDirectoryIsTheSameEverywhere(t *testing.T) {
-	inCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
-		for _, b := range c.All() {
-			until(t, ctx, "both boxes in the roster at "+b.Name, func() bool {
+func TestCircleState_ReplicatesRoster(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		for _, b := range c.AllBoxes() {
+			waitUntil(t, ctx, "both boxes in the roster at "+b.Name, func() bool {
 				n := 0
-				err := b.Node.Directory(func(v circlestate.View) error {
+				err := b.Node.ViewCircleState(func(v circlestate.View) error {
 					if r := v.Roster(); r != nil {
 						n = len(r.Members())
 					}

@@ -12,8 +12,8 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// farOff draws by how many seconds a clock is wrong that shows 1970, or a year that is long past or far ahead.
-func farOff(rng *rand.Rand) int64 {
+// randomLargeClockOffset draws by how many seconds a clock is wrong that shows 1970, or a year that is long past or far ahead.
+func randomLargeClockOffset(rng *rand.Rand) int64 {
 	const year = 365 * 86400
 	return []int64{1 - time.Now().Unix(), -3 * year, year, 40 * year}[rng.IntN(4)]
 }
@@ -21,147 +21,149 @@ func farOff(rng *rand.Rand) int64 {
 // TestRandomClocks has the clocks of one to three boxes go far wrong, from the first write on or for a while, also over
 // restarts. Locks last their time and then end; what was removed or replaced stays its 30 days and then goes.
 func TestRandomClocks(t *testing.T) {
-	eachSeed(t, 13, func(t *testing.T, seed uint64) {
-		s := newClockStory(t, seed)
-		defer s.c.Close()
+	forEachSeed(t, 13, func(t *testing.T, seed uint64) {
+		s := newClockScenario(t, seed)
+		defer s.circle.Close()
 		for i := range 14 {
-			s.fault()
-			s.use(fmt.Sprint("f", i))
+			s.injectClockFault()
+			s.replaceLockAndDelete(fmt.Sprint("f", i))
 			time.Sleep(time.Duration(s.rng.IntN(40)) * time.Second)
 			s.checkLocks()
-			s.checkKept(len(s.locks))
+			s.checkRetainedCounts(len(s.locks))
 		}
-		s.restartOn(0)
-		time.Sleep(lockFor)
+		s.restartOnDay(0)
+		time.Sleep(lockDuration)
 		s.checkLocks()
 		for day := int64(1); day <= 31; day++ {
-			if s.restartOn(day); day == 29 {
-				s.checkKept(len(s.locks))
+			if s.restartOnDay(day); day == 29 {
+				s.checkRetainedCounts(len(s.locks))
 			}
 		}
-		s.checkKept(0)
+		s.checkRetainedCounts(0)
 	})
 }
 
-const lockFor = 2 * time.Minute
+const lockDuration = 2 * time.Minute
 
-type clockStory struct {
-	files
-	rng   *rand.Rand
-	off   map[string]int64 // by box
-	locks map[string]*lockSpan
+type clockScenario struct {
+	spaceFixture
+	rng          *rand.Rand
+	clockOffsets map[string]int64 // by box
+	locks        map[string]*lockExpiryWindow
 }
 
-// lockSpan is between which true times a lock has to end.
-type lockSpan struct{ from, to time.Time }
+// lockExpiryWindow is between which true times a lock has to end.
+type lockExpiryWindow struct{ earliest, latest time.Time }
 
-func newClockStory(t *testing.T, seed uint64) *clockStory {
-	c := raftnodetest.New(t, raftnodetest.Config{Seed: seed, Logger: logger()})
-	s := &clockStory{files{T: t, ctx: t.Context(), c: c}, rand.New(rand.NewPCG(seed, 5)), map[string]int64{}, map[string]*lockSpan{}}
+func newClockScenario(t *testing.T, seed uint64) *clockScenario {
+	c := raftnodetest.New(t, raftnodetest.Config{Seed: seed, Logger: testLogger()})
+	s := &clockScenario{spaceFixture{T: t, ctx: t.Context(), circle: c}, rand.New(rand.NewPCG(seed, 5)), map[string]int64{}, map[string]*lockExpiryWindow{}}
 	for _, name := range []string{"a", "b", "c"}[:1+seed%3] {
-		b, err := c.Add(s.ctx, name, name+" house")
-		s.check(err)
-		s.wind(b)
+		b, err := c.AddBox(s.ctx, name, name+" house")
+		s.must(err)
+		s.randomizeClock(b)
 	}
 	var err error
-	s.space, err = c.All()[0].NewSpace(s.ctx, "files")
-	s.check(err)
-	waitVoters(t, s.ctx, c, s.space, len(c.All()))
+	s.space, err = c.AllBoxes()[0].CreateSpace(s.ctx, "files")
+	s.must(err)
+	waitForVoterCount(t, s.ctx, c, s.space, len(c.AllBoxes()))
 	if s.rng.IntN(2) == 0 {
 		s.put("a", "of level 1", "x")
 	}
-	s.rise()
+	s.upgradeToLevel2()
 	return s
 }
 
-func (s *clockStory) oneOf() *raftnodetest.Box { return s.c.All()[s.rng.IntN(len(s.c.All()))] }
-
-// wind sets a clock right, or far off.
-func (s *clockStory) wind(b *raftnodetest.Box) {
-	s.off[b.Name] = farOff(s.rng) * int64(min(s.rng.IntN(3), 1))
-	b.SetClock(s.off[b.Name])
+func (s *clockScenario) randomBox() *raftnodetest.Box {
+	return s.circle.AllBoxes()[s.rng.IntN(len(s.circle.AllBoxes()))]
 }
 
-func (s *clockStory) fault() {
-	b := s.oneOf()
+// randomizeClock sets a clock right, or far off.
+func (s *clockScenario) randomizeClock(b *raftnodetest.Box) {
+	s.clockOffsets[b.Name] = randomLargeClockOffset(s.rng) * int64(min(s.rng.IntN(3), 1))
+	b.SetClockOffset(s.clockOffsets[b.Name])
+}
+
+func (s *clockScenario) injectClockFault() {
+	b := s.randomBox()
 	if s.rng.IntN(2) == 0 {
-		b = leaderOf(s.T, s.ctx, s.c, s.space)
+		b = waitForLeader(s.T, s.ctx, s.circle, s.space)
 	}
 	if s.rng.IntN(3) > 0 {
-		s.wind(b)
+		s.randomizeClock(b)
 		return
 	}
 	b.Crash()
-	s.wind(b)
-	s.start(b)
+	s.randomizeClock(b)
+	s.startBox(b)
 }
 
-// start starts a box. With a wrong clock it cannot know how long ago the last write was: locks may last so much longer.
-func (s *clockStory) start(b *raftnodetest.Box) {
-	s.check(b.Start())
+// startBox starts a box. With a wrong clock it cannot know how long ago the last write was: locks may last so much longer.
+func (s *clockScenario) startBox(b *raftnodetest.Box) {
+	s.must(b.Start())
 	for _, l := range s.locks {
-		if time.Now().Before(l.to) {
-			l.to = l.to.Add(5 * time.Second)
+		if time.Now().Before(l.latest) {
+			l.latest = l.latest.Add(5 * time.Second)
 		}
 	}
 }
 
-// use has a file replaced and locked, and another one removed.
-func (s *clockStory) use(name string) {
-	s.together()
-	b := s.oneOf().Name
+// replaceLockAndDelete has a file replaced and locked, and another one removed.
+func (s *clockScenario) replaceLockAndDelete(name string) {
+	s.healAndSync()
+	b := s.randomBox().Name
 	s.put(b, name, "older")
 	s.put(b, name, "newer")
 	s.put(b, "gone", name)
-	s.write(b, catalog.Op{Kind: catalog.Remove, Name: "gone"})
-	end := time.Now().Add(lockFor)
-	s.write(b, catalog.Op{Kind: catalog.SetLock, Name: name, Lock: &catalog.Lock{Token: name, Expires: end.UnixMilli() + 1000*s.off[b]}})
-	s.locks[name] = &lockSpan{end.Add(-5 * time.Second), time.Now().Add(lockFor + 5*time.Second)}
+	s.writeOp(b, catalog.Op{Kind: catalog.Remove, Name: "gone"})
+	end := time.Now().Add(lockDuration)
+	s.writeOp(b, catalog.Op{Kind: catalog.SetLock, Name: name, Lock: &catalog.Lock{Token: name, Expires: end.UnixMilli() + 1000*s.clockOffsets[b]}})
+	s.locks[name] = &lockExpiryWindow{end.Add(-5 * time.Second), time.Now().Add(lockDuration + 5*time.Second)}
 }
 
 // checkLocks has a stranger write to each file, and asks each replica.
-func (s *clockStory) checkLocks() {
+func (s *clockScenario) checkLocks() {
 	for _, name := range slices.Sorted(maps.Keys(s.locks)) {
-		b, l := s.oneOf().Name, s.locks[name]
-		out, _, err := s.at(b).Write(s.ctx, "stranger", catalog.Op{Kind: catalog.SetProps, Name: name}, 0)
-		s.check(err)
-		list, err := s.at(b).Locks(s.ctx)
-		s.check(err)
+		b, l := s.randomBox().Name, s.locks[name]
+		out, _, err := s.spaceAt(b).Write(s.ctx, "stranger", catalog.Op{Kind: catalog.SetProps, Name: name}, 0)
+		s.must(err)
+		list, err := s.spaceAt(b).Locks(s.ctx)
+		s.must(err)
 		listed := slices.ContainsFunc(list, func(l catalog.Lock) bool { return l.Token == name })
 		for _, holds := range []bool{listed, out.Status == catalog.Locked} {
-			if holds && time.Now().After(l.to) || !holds && time.Now().Before(l.from) {
-				s.Fatalf("at %s the lock on %s holds: %v, %v after its time; clocks %v", b, name, holds, time.Since(l.from), s.off)
+			if holds && time.Now().After(l.latest) || !holds && time.Now().Before(l.earliest) {
+				s.Fatalf("at %s the lock on %s holds: %v, %v after its time; clocks %v", b, name, holds, time.Since(l.earliest), s.clockOffsets)
 			}
 		}
 	}
 }
 
-func (s *clockStory) checkKept(want int) {
-	s.together()
-	for _, b := range s.c.All() {
+func (s *clockScenario) checkRetainedCounts(want int) {
+	s.healAndSync()
+	for _, b := range s.circle.AllBoxes() {
 		older := 0
 		for name := range s.locks {
-			versions, err := s.at(b.Name).Versions(s.ctx, name)
-			s.check(err)
-			older += len(slices.DeleteFunc(versions, func(v catalog.Version) bool { return v.Until == 0 }))
+			versions, err := s.spaceAt(b.Name).Versions(s.ctx, name)
+			s.must(err)
+			older += len(slices.DeleteFunc(versions, func(v catalog.Version) bool { return v.ExpiresAt == 0 }))
 		}
-		if removed := len(s.removed(b.Name)); removed != want || older != want {
+		if removed := len(s.trashAt(b.Name)); removed != want || older != want {
 			s.Fatalf("%s keeps %d removed files and %d older versions, want %d", b.Name, removed, older, want)
 		}
 	}
 }
 
-// restartOn has all boxes be off until a day, and somebody write then.
-func (s *clockStory) restartOn(day int64) {
-	for _, b := range s.c.All() {
+// restartOnDay has all boxes be off until a day, and somebody write then.
+func (s *clockScenario) restartOnDay(day int64) {
+	for _, b := range s.circle.AllBoxes() {
 		b.Stop()
-		b.SetClock(day * 86400)
+		b.SetClockOffset(day * 86400)
 	}
-	for _, b := range s.c.All() {
-		s.start(b)
+	for _, b := range s.circle.AllBoxes() {
+		s.startBox(b)
 	}
 	time.Sleep(5 * time.Second)
-	s.together()
-	s.write("a", catalog.Op{Kind: catalog.SetProps})
-	s.together()
+	s.healAndSync()
+	s.writeOp("a", catalog.Op{Kind: catalog.SetProps})
+	s.healAndSync()
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // The faults of the two stories. "Apart": at the house that is left, while the other is
-// away; more than that happens to two houses in loseEachOther.
+// away; more than that happens to two houses in runOutageEpisode.
 //
 //	fault                                                   3–5 houses   2 together   2 apart
 //	one direction between two boxes is cut                      x            x
@@ -40,45 +40,47 @@ import (
 //
 // Whatever a disk lost that lied or was lost counts as burnt with that house: what was
 // kept in two houses must be whole all the same.
-type fault func(w *world, b, o *raftnodetest.Box)
+type faultFunc func(w *testEnv, b, o *raftnodetest.Box)
 
 var (
-	faultsTogether = []fault{
-		cutOneWay, cutBothWays, flap, roughLinks, (*world).cutPower, (*world).cutPowerSoon, (*world).powerGoesEverywhere,
-		(*world).kill, (*world).planned, (*world).pause, (*world).clockJumps, (*world).fillUp,
+	faultsWhileConnected = []faultFunc{
+		cutOneWay, cutBothWays, flapLink, degradeLinks, (*testEnv).cutPower, (*testEnv).cutPowerMidWrite, (*testEnv).cutPowerEverywhere,
+		(*testEnv).killBox, (*testEnv).stopGracefully, (*testEnv).pauseBox, (*testEnv).jumpClock, (*testEnv).fillDiskTemporarily,
 	}
-	faultsApart = []fault{
-		(*world).cutPower, (*world).cutPowerSoon, (*world).kill, (*world).planned, (*world).pause, (*world).clockJumps, (*world).fillUp,
+	faultsWhilePartitioned = []faultFunc{
+		(*testEnv).cutPower, (*testEnv).cutPowerMidWrite, (*testEnv).killBox, (*testEnv).stopGracefully, (*testEnv).pauseBox, (*testEnv).jumpClock, (*testEnv).fillDiskTemporarily,
 	}
-	faultsOfMany = append([]fault{partition, alone, allAlone, heal, heal, heal}, faultsTogether...)
-	faultsOnce   = []fault{(*world).fire, (*world).lieOfDisk, (*world).loseDisk, (*world).loseLog, (*world).retire, (*world).drill, (*world).theft} // each ends in peace
+	multiHouseFaults = append([]faultFunc{isolateTwoBoxes, isolateOneBox, isolateAllBoxes, healNetwork, healNetwork, healNetwork}, faultsWhileConnected...)
+	severeFaults     = []faultFunc{(*testEnv).burnAndReplaceHouse, (*testEnv).injectLyingDisk, (*testEnv).injectDiskLoss, (*testEnv).injectLogLoss, (*testEnv).retireAndReplace, (*testEnv).runDrill, (*testEnv).declareLeaderStolen} // each ends in peace
 )
 
-// faults has things go wrong for a while.
-func (w *world) faults() {
-	grave := w.rng.IntN(3)
+// injectFaults has things go wrong for a while.
+func (w *testEnv) injectFaults() {
+	severeLeft := w.rng.IntN(3)
 	for range 10 + w.rng.IntN(12) {
-		time.Sleep(200*time.Millisecond + w.upTo(6*time.Second))
-		if grave > 0 && w.rng.IntN(6) == 0 {
-			grave--
+		time.Sleep(200*time.Millisecond + w.randomDuration(6*time.Second))
+		if severeLeft > 0 && w.rng.IntN(6) == 0 {
+			severeLeft--
 			w.healAll()
-			w.oneOf2(faultsOnce, w.anyOne(), nil)
+			w.injectRandomFault(severeFaults, w.randomBox(), nil)
 			continue
 		}
-		w.oneOf2(faultsOfMany, w.anyOne(), w.anyOne())
+		w.injectRandomFault(multiHouseFaults, w.randomBox(), w.randomBox())
 		for range 2 {
-			w.start(w.anyOne())
+			w.ensureRunning(w.randomBox())
 		}
-		w.holds()
+		w.checkInvariants()
 	}
 }
 
-func (w *world) anyOne() *raftnodetest.Box { return w.oneOf(w.rng) }
+func (w *testEnv) randomBox() *raftnodetest.Box { return w.pickBox(w.rng) }
 
-func (w *world) oneOf2(fs []fault, b, o *raftnodetest.Box) { fs[w.rng.IntN(len(fs))](w, b, o) }
+func (w *testEnv) injectRandomFault(fs []faultFunc, b, o *raftnodetest.Box) {
+	fs[w.rng.IntN(len(fs))](w, b, o)
+}
 
-// down ends a box in one of three ways.
-func (w *world) down(b *raftnodetest.Box) {
+// shutDownRandomly ends a box in one of three ways.
+func (w *testEnv) shutDownRandomly(b *raftnodetest.Box) {
 	switch w.rng.IntN(4) {
 	case 0:
 		b.Crash()
@@ -89,9 +91,9 @@ func (w *world) down(b *raftnodetest.Box) {
 	}
 }
 
-// start starts a box that is down, or whose power has gone.
-func (w *world) start(b *raftnodetest.Box) {
-	if b.Node != nil && b.Disk.Off() {
+// ensureRunning starts a box that is down, or whose power has gone.
+func (w *testEnv) ensureRunning(b *raftnodetest.Box) {
+	if b.Node != nil && b.Disk.IsPoweredOff() {
 		b.CutPower()
 	}
 	if b.Node != nil {
@@ -103,334 +105,336 @@ func (w *world) start(b *raftnodetest.Box) {
 }
 
 // healAll ends all faults but those of the fires.
-func (w *world) healAll() {
+func (w *testEnv) healAll() {
 	w.c.Mesh.Heal()
-	w.c.Mesh.SetLinks(transport.Link{Latency: 5 * time.Millisecond})
-	for _, b := range w.standing() {
-		b.Disk.CutAt(0)
+	w.c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
+	for _, b := range w.remainingBoxes() {
+		b.Disk.CutPowerAt(0)
 		b.Disk.SetFull(false)
-		w.start(b)
+		w.ensureRunning(b)
 	}
 }
 
-func cutOneWay(w *world, b, o *raftnodetest.Box) { w.c.Mesh.Cut(b.Key.BoxID(), o.Key.BoxID()) }
+func cutOneWay(w *testEnv, b, o *raftnodetest.Box) { w.c.Mesh.CutLink(b.Key.BoxID(), o.Key.BoxID()) }
 
-func cutBothWays(w *world, b, o *raftnodetest.Box) {
+func cutBothWays(w *testEnv, b, o *raftnodetest.Box) {
 	cutOneWay(w, b, o)
 	cutOneWay(w, o, b)
 }
 
-func partition(w *world, b, o *raftnodetest.Box) {
+func isolateTwoBoxes(w *testEnv, b, o *raftnodetest.Box) {
 	w.c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()}, []ident.BoxID{o.Key.BoxID()})
 }
 
-func alone(w *world, b, _ *raftnodetest.Box) { w.c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()}) }
+func isolateOneBox(w *testEnv, b, _ *raftnodetest.Box) {
+	w.c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+}
 
-// allAlone leaves nobody with a majority, for long enough that all know it and go on.
-func allAlone(w *world, _, _ *raftnodetest.Box) {
+// isolateAllBoxes leaves nobody with a majority, for long enough that all know it and go on.
+func isolateAllBoxes(w *testEnv, _, _ *raftnodetest.Box) {
 	var each [][]ident.BoxID
-	for _, b := range w.standing() {
+	for _, b := range w.remainingBoxes() {
 		each = append(each, []ident.BoxID{b.Key.BoxID()})
 	}
 	w.c.Mesh.Partition(each...)
-	time.Sleep(5*time.Second + w.upTo(20*time.Second))
+	time.Sleep(5*time.Second + w.randomDuration(20*time.Second))
 }
 
-func heal(w *world, _, _ *raftnodetest.Box) { w.c.Mesh.Heal() }
+func healNetwork(w *testEnv, _, _ *raftnodetest.Box) { w.c.Mesh.Heal() }
 
-func flap(w *world, b, o *raftnodetest.Box) {
+func flapLink(w *testEnv, b, o *raftnodetest.Box) {
 	for range 4 + w.rng.IntN(8) {
 		cutBothWays(w, b, o)
-		time.Sleep(w.upTo(1500 * time.Millisecond))
-		w.c.Mesh.Mend(b.Key.BoxID(), o.Key.BoxID())
-		w.c.Mesh.Mend(o.Key.BoxID(), b.Key.BoxID())
-		time.Sleep(w.upTo(1500 * time.Millisecond))
+		time.Sleep(w.randomDuration(1500 * time.Millisecond))
+		w.c.Mesh.RestoreLink(b.Key.BoxID(), o.Key.BoxID())
+		w.c.Mesh.RestoreLink(o.Key.BoxID(), b.Key.BoxID())
+		time.Sleep(w.randomDuration(1500 * time.Millisecond))
 	}
 }
 
-func roughLinks(w *world, _, _ *raftnodetest.Box) {
-	w.c.Mesh.SetLinks(transport.Link{
-		Latency: w.upTo(100 * time.Millisecond), Jitter: w.upTo(50 * time.Millisecond),
-		Loss: w.rng.Float64() / 5, Duplicate: w.rng.Float64() / 5,
+func degradeLinks(w *testEnv, _, _ *raftnodetest.Box) {
+	w.c.Mesh.SetDefaultLink(transport.LinkConfig{
+		Latency: w.randomDuration(100 * time.Millisecond), Jitter: w.randomDuration(50 * time.Millisecond),
+		LossRate: w.rng.Float64() / 5, DuplicateRate: w.rng.Float64() / 5,
 	})
 }
 
-func (w *world) kill(b, _ *raftnodetest.Box) { w.thenBack(b, b.Crash) }
+func (w *testEnv) killBox(b, _ *raftnodetest.Box) { w.downThenMaybeRestart(b, b.Crash) }
 
-func (w *world) planned(b, _ *raftnodetest.Box) { w.thenBack(b, b.Stop) }
+func (w *testEnv) stopGracefully(b, _ *raftnodetest.Box) { w.downThenMaybeRestart(b, b.Stop) }
 
-func (w *world) cutPower(b, _ *raftnodetest.Box) { w.thenBack(b, b.CutPower) }
+func (w *testEnv) cutPower(b, _ *raftnodetest.Box) { w.downThenMaybeRestart(b, b.CutPower) }
 
-// thenBack starts the box again: at once, soon, or with the next fault.
-func (w *world) thenBack(b *raftnodetest.Box, down func()) {
+// downThenMaybeRestart starts the box again: at once, soon, or with the next fault.
+func (w *testEnv) downThenMaybeRestart(b *raftnodetest.Box, down func()) {
 	down()
 	if w.rng.IntN(3) > 0 {
-		time.Sleep(w.upTo(5 * time.Second))
-		w.start(b)
+		time.Sleep(w.randomDuration(5 * time.Second))
+		w.ensureRunning(b)
 	}
 }
 
-// cutPowerSoon cuts the power within one of the next writes.
-func (w *world) cutPowerSoon(b, _ *raftnodetest.Box) {
+// cutPowerMidWrite cuts the power within one of the next writes.
+func (w *testEnv) cutPowerMidWrite(b, _ *raftnodetest.Box) {
 	if b.Node == nil {
 		return
 	}
-	b.Disk.Garbage(w.rng.IntN(2) == 0)
-	b.Disk.CutAt(1 + w.rng.IntN(60))
-	time.Sleep(w.upTo(10 * time.Second))
-	b.Disk.CutAt(0)
-	w.start(b)
+	b.Disk.SetGarbageOnPowerCut(w.rng.IntN(2) == 0)
+	b.Disk.CutPowerAt(1 + w.rng.IntN(60))
+	time.Sleep(w.randomDuration(10 * time.Second))
+	b.Disk.CutPowerAt(0)
+	w.ensureRunning(b)
 }
 
-func (w *world) powerGoesEverywhere(_, _ *raftnodetest.Box) {
-	for _, b := range w.standing() {
+func (w *testEnv) cutPowerEverywhere(_, _ *raftnodetest.Box) {
+	for _, b := range w.remainingBoxes() {
 		b.CutPower()
 	}
-	time.Sleep(w.upTo(5 * time.Second))
-	for _, b := range w.standing() {
-		w.start(b)
-		time.Sleep(w.upTo(2 * time.Second))
+	time.Sleep(w.randomDuration(5 * time.Second))
+	for _, b := range w.remainingBoxes() {
+		w.ensureRunning(b)
+		time.Sleep(w.randomDuration(2 * time.Second))
 	}
 }
 
-// pause has a box neither hear, say nor decide anything for a while, and then go on
+// pauseBox has a box neither hear, say nor decide anything for a while, and then go on
 // with what it believed before.
-func (w *world) pause(b, _ *raftnodetest.Box) {
-	if n, err := b.Running(); err == nil {
-		n.Pause(w.upTo(15 * time.Second))
+func (w *testEnv) pauseBox(b, _ *raftnodetest.Box) {
+	if n, err := b.RunningNode(); err == nil {
+		n.PauseLoop(w.randomDuration(15 * time.Second))
 	}
 }
 
-// clockJumps keeps any two boxes of level 1 within 30 days: there a write that is so much younger than an
+// jumpClock keeps any two boxes of level 1 within 30 days: there a write that is so much younger than an
 // older version of a file ends it.
-func (w *world) clockJumps(b, _ *raftnodetest.Box) {
+func (w *testEnv) jumpClock(b, _ *raftnodetest.Box) {
 	const days = 86400
-	b.SetClock(w.rng.Int64N(28*days) - 14*days)
-	if w.risen() {
-		b.SetClock(farOff(w.rng))
+	b.SetClockOffset(w.rng.Int64N(28*days) - 14*days)
+	if w.isUpgraded() {
+		b.SetClockOffset(randomLargeClockOffset(w.rng))
 	}
 }
 
-func (w *world) fillUp(b, _ *raftnodetest.Box) {
+func (w *testEnv) fillDiskTemporarily(b, _ *raftnodetest.Box) {
 	b.Disk.SetFull(true)
-	time.Sleep(w.upTo(15 * time.Second))
+	time.Sleep(w.randomDuration(15 * time.Second))
 	b.Disk.SetFull(false)
 }
 
-// fire burns one house, with all boxes in it, and has a fresh box take its place.
-func (w *world) fire(old, _ *raftnodetest.Box) {
-	house := slices.DeleteFunc(w.standing(), func(b *raftnodetest.Box) bool { return b.House != old.House })
+// burnAndReplaceHouse burns one house, with all boxes in it, and has a fresh box take its place.
+func (w *testEnv) burnAndReplaceHouse(old, _ *raftnodetest.Box) {
+	house := slices.DeleteFunc(w.remainingBoxes(), func(b *raftnodetest.Box) bool { return b.House != old.House })
 	for _, b := range house {
-		w.burn(b)
+		w.destroyBox(b)
 	}
-	time.Sleep(w.upTo(20 * time.Second))
-	fresh, err := w.c.Add(w.ctx, "new-"+old.Name, "new house of "+old.Name)
+	time.Sleep(w.randomDuration(20 * time.Second))
+	fresh, err := w.c.AddBox(w.ctx, "new-"+old.Name, "new house of "+old.Name)
 	if err != nil {
 		w.Errorf("add the box after the fire: %v", err)
 		return
 	}
 	by := fresh.Key.BoxID()
 	for _, b := range house {
-		if err := w.c.Gone(w.ctx, b.Name, by); err != nil {
+		if err := w.c.DeclareLost(w.ctx, b.Name, by); err != nil {
 			w.Errorf("declare %s gone: %v", b.Name, err)
 			return
 		}
 		by = ""
 	}
-	w.peace("the fire")
-	w.holds()
+	w.waitForRecovery("the fire")
+	w.checkInvariants()
 }
 
-// theft has all keepers declare the running leader of the circle state stolen, in the same instant.
+// declareLeaderStolen has all keepers declare the running leader of the circle state stolen, in the same instant.
 // The others must go on deciding while it runs. Then a fresh box takes its place.
-func (w *world) theft(_, _ *raftnodetest.Box) {
-	w.peace("the healing")
+func (w *testEnv) declareLeaderStolen(_, _ *raftnodetest.Box) {
+	w.waitForRecovery("the healing")
 	var leader *raftnodetest.Box
-	wait(w.T, w.ctx, "a leader", func() (bool, error) {
-		for _, b := range w.standing() {
-			if leads, _ := w.c.Leads(w.ctx, ident.CircleShard, b.Name); leads {
+	waitUntilOK(w.T, w.ctx, "a leader", func() (bool, error) {
+		for _, b := range w.remainingBoxes() {
+			if leads, _ := w.c.IsLeader(w.ctx, ident.CircleShard, b.Name); leads {
 				leader = b
 			}
 		}
 		return leader != nil, nil
 	})
 	w.mu.Lock()
-	w.burnt[leader.Name] = true // people stop using it
+	w.destroyed[leader.Name] = true // people stop using it
 	w.mu.Unlock()
-	if err := w.c.Stolen(w.ctx, leader.Name); err != nil {
+	if err := w.c.DeclareStolen(w.ctx, leader.Name); err != nil {
 		w.Fatalf("declare %s stolen: %v", leader.Name, err)
 	}
-	other := w.standing()[0]
-	if !w.eventually("the theft counts", func() (bool, error) { return other.Standing(leader).Status == roster.StatusStolen, nil }) {
+	other := w.remainingBoxes()[0]
+	if !w.eventually("the theft counts", func() (bool, error) { return other.RosterEntry(leader).Status == roster.StatusStolen, nil }) {
 		w.FailNow()
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
 	defer cancel()
-	if _, err := other.Node.Command(ctx, circlestate.Command{Diary: &circlestate.Entry{What: "after-the-theft"}}); err != nil {
+	if _, err := other.Node.ProposeCommand(ctx, circlestate.Command{LogEvent: &circlestate.Event{Type: "after-the-theft"}}); err != nil {
 		w.Fatalf("the circle decides nothing after its leader was stolen: %v", err)
 	}
-	w.burn(leader)
-	w.addAfter(leader)
-	w.peace("the theft")
-	w.holds()
+	w.destroyBox(leader)
+	w.addSuccessor(leader)
+	w.waitForRecovery("the theft")
+	w.checkInvariants()
 }
 
-// retire has a box leave by its own word, while people use it; then its disk is wiped.
+// retireAndReplace has a box leave by its own word, while people use it; then its disk is wiped.
 // Nothing of it is excused. A fresh box comes before or after it.
-func (w *world) retire(old, _ *raftnodetest.Box) {
-	w.peace("the healing")
+func (w *testEnv) retireAndReplace(old, _ *raftnodetest.Box) {
+	w.waitForRecovery("the healing")
 	first := w.rng.IntN(2) == 0
 	if first {
-		w.addAfter(old)
+		w.addSuccessor(old)
 	}
-	w.leave(old)
+	w.retireAndWipe(old)
 	if !first {
-		w.addAfter(old)
+		w.addSuccessor(old)
 	}
-	w.peace("the leave")
-	w.holds()
+	w.waitForRecovery("the leave")
+	w.checkInvariants()
 }
 
-func (w *world) addAfter(old *raftnodetest.Box) {
-	if _, err := w.c.Add(w.ctx, "next-"+old.Name, "next house of "+old.Name); err != nil {
+func (w *testEnv) addSuccessor(old *raftnodetest.Box) {
+	if _, err := w.c.AddBox(w.ctx, "next-"+old.Name, "next house of "+old.Name); err != nil {
 		w.Fatalf("add a box for %s, which retires: %v", old.Name, err)
 	}
 }
 
-// leave ends when the box is out of the circle and off.
-func (w *world) leave(b *raftnodetest.Box) {
-	defer w.ownSettings()()
+// retireAndWipe ends when the box is out of the circle and off.
+func (w *testEnv) retireAndWipe(b *raftnodetest.Box) {
+	defer w.lockSettings()()
 	if err := b.Retire(w.ctx); err != nil {
 		w.Fatalf("%s retires: %v", b.Name, err)
 	}
 	w.mu.Lock()
-	w.left[b.Name] = true
+	w.retired[b.Name] = true
 	w.mu.Unlock()
-	if err := b.Burn(); err != nil {
+	if err := b.Destroy(); err != nil {
 		w.Error(err)
 	}
 }
 
-// drill has a house play dead for a minute, which ends by itself: the box that ordered
+// runDrill has a house play dead for a minute, which ends by itself: the box that ordered
 // it may die meanwhile.
-func (w *world) drill(b, _ *raftnodetest.Box) {
-	w.togetherForDrill()
-	for _, o := range w.standing() {
+func (w *testEnv) runDrill(b, _ *raftnodetest.Box) {
+	w.waitForCompleteReplicas()
+	for _, o := range w.remainingBoxes() {
 		if o.House == b.House {
 			w.c.Mesh.Partition([]ident.BoxID{o.Key.BoxID()})
 		}
 	}
-	const plays = time.Minute
-	before := w.upTo(plays / 2)
+	const drillDuration = time.Minute
+	before := w.randomDuration(drillDuration / 2)
 	time.Sleep(before)
-	others := slices.DeleteFunc(w.standing(), func(o *raftnodetest.Box) bool { return o.House == b.House })
+	others := slices.DeleteFunc(w.remainingBoxes(), func(o *raftnodetest.Box) bool { return o.House == b.House })
 	if by := others[w.rng.IntN(len(others))]; w.rng.IntN(2) == 0 {
-		w.thenBack(by, by.Crash)
+		w.downThenMaybeRestart(by, by.Crash)
 	}
-	time.Sleep(plays - before)
+	time.Sleep(drillDuration - before)
 	w.healAll()
-	w.togetherForDrill()
-	w.holds()
+	w.waitForCompleteReplicas()
+	w.checkInvariants()
 }
 
-// togetherForDrill waits until the circle is whole: no drill begins before that.
-func (w *world) togetherForDrill() {
-	wait(w.T, w.ctx, "complete", func() (bool, error) { return w.c.Complete(w.ctx, w.space) })
+// waitForCompleteReplicas waits until the circle is whole: no drill begins before that.
+func (w *testEnv) waitForCompleteReplicas() {
+	waitUntilOK(w.T, w.ctx, "complete", func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, w.space) })
 }
 
-func (w *world) burn(b *raftnodetest.Box) {
+func (w *testEnv) destroyBox(b *raftnodetest.Box) {
 	w.mu.Lock()
-	w.burnt[b.Name] = true
+	w.destroyed[b.Name] = true
 	w.mu.Unlock()
-	if err := b.Burn(); err != nil {
+	if err := b.Destroy(); err != nil {
 		w.Error(err)
 	}
 }
 
-// peace waits until three houses have everything.
-func (w *world) peace(after string) {
-	waitVoters(w.T, w.ctx, w.c, w.space, 3)
-	wait(w.T, w.ctx, "complete after "+after, func() (bool, error) { return w.c.Complete(w.ctx, w.space) })
+// waitForRecovery waits until three houses have everything.
+func (w *testEnv) waitForRecovery(after string) {
+	waitForVoterCount(w.T, w.ctx, w.c, w.space, 3)
+	waitUntilOK(w.T, w.ctx, "complete after "+after, func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, w.space) })
 }
 
-// lieOfDisk has a disk say that it synced for a while, and then loses the power. The
+// injectLyingDisk has a disk say that it synced for a while, and then loses the power. The
 // box may find out or not. Until it is whole again, the others go on undisturbed: with
 // that house they are short of one already.
 //
 // A shard whose log lost its end there begins anew under another number, found at the
 // start or by the leader's word. Disks lie only with -lies, as in make night-seeds, until
 // many seeds have shown that this is all.
-func (w *world) lieOfDisk(b, _ *raftnodetest.Box) {
-	if !*liesFlag {
+func (w *testEnv) injectLyingDisk(b, _ *raftnodetest.Box) {
+	if !*lyingDisksFlag {
 		return
 	}
-	w.peace("the healing")
-	w.lies(b)
-	w.peace("the lie")
+	w.waitForRecovery("the healing")
+	w.dropSyncsThenCutPower(b)
+	w.waitForRecovery("the lie")
 }
 
-func (w *world) lies(b *raftnodetest.Box) {
-	if err := b.Disk.Lie(); err != nil {
+func (w *testEnv) dropSyncsThenCutPower(b *raftnodetest.Box) {
+	if err := b.Disk.StartDroppingSyncs(); err != nil {
 		w.Error(err)
 	}
-	time.Sleep(w.upTo(20 * time.Second))
-	w.diskLoses(b)
+	time.Sleep(w.randomDuration(20 * time.Second))
+	w.excuseLocalWrites(b)
 	b.CutPower()
-	time.Sleep(w.upTo(10 * time.Second))
-	w.start(b)
+	time.Sleep(w.randomDuration(10 * time.Second))
+	w.ensureRunning(b)
 	time.Sleep(10 * time.Second) // it reads again what it wrote last
 }
 
-// diskLoses excuses what the box has kept alone so far.
-func (w *world) diskLoses(b *raftnodetest.Box) {
+// excuseLocalWrites excuses what the box has kept alone so far.
+func (w *testEnv) excuseLocalWrites(b *raftnodetest.Box) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lost[b.Name] = b.Life()
+	w.lastLossyRun[b.Name] = b.Generation()
 }
 
-// loseLog has a box lose what it noted last, and nothing else. Nothing that anybody was told is excused.
-func (w *world) loseLog(b, _ *raftnodetest.Box) {
-	w.peace("the healing")
-	w.logFails(b)
-	w.peace("the lost log")
+// injectLogLoss has a box lose what it noted last, and nothing else. Nothing that anybody was told is excused.
+func (w *testEnv) injectLogLoss(b, _ *raftnodetest.Box) {
+	w.waitForRecovery("the healing")
+	w.cutPowerAndLoseLog(b)
+	w.waitForRecovery("the lost log")
 }
 
-// logFails has the power go, and the raft log with it; it may go again, there or elsewhere, while the
+// cutPowerAndLoseLog has the power go, and the raft log with it; it may go again, there or elsewhere, while the
 // box is given a new place.
-func (w *world) logFails(b *raftnodetest.Box) {
+func (w *testEnv) cutPowerAndLoseLog(b *raftnodetest.Box) {
 	b.CutPower()
-	if err := b.LoseLog(); err != nil {
+	if err := b.DeleteLog(); err != nil {
 		w.Error(err)
 	}
-	time.Sleep(w.upTo(10 * time.Second))
-	w.start(b)
+	time.Sleep(w.randomDuration(10 * time.Second))
+	w.ensureRunning(b)
 	for range w.rng.IntN(3) {
-		time.Sleep(w.upTo(10 * time.Second))
-		o := w.anyOne()
-		w.thenBack(o, o.CutPower)
+		time.Sleep(w.randomDuration(10 * time.Second))
+		o := w.randomBox()
+		w.downThenMaybeRestart(o, o.CutPower)
 	}
 	w.healAll()
 }
 
-// loseDisk has a box come back with an empty disk and its old keys. It was promised
+// injectDiskLoss has a box come back with an empty disk and its old keys. It was promised
 // much, and knows nothing of it. Its keepers declare it gone and let it in again.
-func (w *world) loseDisk(b, _ *raftnodetest.Box) {
-	w.peace("the healing")
-	w.diskLoses(b)
-	if err := b.Burn(); err != nil {
+func (w *testEnv) injectDiskLoss(b, _ *raftnodetest.Box) {
+	w.waitForRecovery("the healing")
+	w.excuseLocalWrites(b)
+	if err := b.Destroy(); err != nil {
 		w.Error(err)
 	}
-	time.Sleep(w.upTo(10 * time.Second))
-	w.start(b)
-	time.Sleep(w.upTo(20 * time.Second))
-	if err := w.c.Gone(w.ctx, b.Name, ""); err != nil {
+	time.Sleep(w.randomDuration(10 * time.Second))
+	w.ensureRunning(b)
+	time.Sleep(w.randomDuration(20 * time.Second))
+	if err := w.c.DeclareLost(w.ctx, b.Name, ""); err != nil {
 		w.Errorf("declare %s gone: %v", b.Name, err)
 		return
 	}
-	time.Sleep(w.upTo(5 * time.Second))
-	if err := w.c.Home(w.ctx, b.Name); err != nil {
+	time.Sleep(w.randomDuration(5 * time.Second))
+	if err := w.c.Rejoin(w.ctx, b.Name); err != nil {
 		w.Errorf("%s comes back: %v", b.Name, err)
 		return
 	}
-	w.peace("the lost disk")
+	w.waitForRecovery("the lost disk")
 }

@@ -16,60 +16,60 @@ import (
 // Once a random story has risen to level 2, a visitor of a site writes each record twice, at any two boxes, and the
 // second time without having seen the first: the same bytes, as a browser that tries another house, or a change of mind.
 
-// twice is what the visitor was told of one record.
-type twice struct {
-	name     string
-	answered []keptWrite // in their order
+// recordWritePair is what the visitor was told of one record.
+type recordWritePair struct {
+	name  string
+	acked []ackedWrite // in their order
 	// ordered says that one log has decided both, one after the other.
 	ordered bool
 }
 
-// visit goes on until people go home.
-func (w *world) visit(rng *rand.Rand) {
+// runSiteVisitor goes on until people go home.
+func (w *testEnv) runSiteVisitor(rng *rand.Rand) {
 	for n := 0; ; n++ {
 		select {
 		case <-w.stop:
 			return
 		case <-time.After(time.Duration(rng.IntN(5000)) * time.Millisecond):
 		}
-		if w.risen() {
+		if w.isUpgraded() {
 			texts := []string{"yes", []string{"yes", "no"}[rng.IntN(2)]}
-			w.records = append(w.records, w.writeTwice(fmt.Sprintf("record-%d.json", n), []*raftnodetest.Box{w.oneOf(rng), w.oneOf(rng)}, texts))
+			w.recordWrites = append(w.recordWrites, w.writeRecordTwice(fmt.Sprintf("record-%d.json", n), []*raftnodetest.Box{w.pickBox(rng), w.pickBox(rng)}, texts))
 		}
 	}
 }
 
-func (w *world) writeTwice(name string, at []*raftnodetest.Box, texts []string) twice {
+func (w *testEnv) writeRecordTwice(name string, at []*raftnodetest.Box, texts []string) recordWritePair {
 	ctx, end := context.WithTimeout(w.ctx, 20*time.Second)
 	defer end()
-	r, before := twice{name: name}, w.sideOf(at[0])
+	r, before := recordWritePair{name: name}, w.splitSideOf(at[0])
 	for i, b := range at {
-		life := b.Life()
-		op, err := b.PutOp(ctx, w.space, name, []byte(texts[i]))
-		n, down := b.Running()
+		runID := b.Generation()
+		op, err := b.PreparePut(ctx, w.space, name, []byte(texts[i]))
+		n, down := b.RunningNode()
 		if err != nil || down != nil {
 			continue
 		}
-		op.Record, op.Node, op.Base = true, catalog.Root, catalog.WriteID{}
-		out, kept, err := n.Space(w.space).Write(ctx, b.Account, op, 0)
-		if err != nil || b.Life() != life || life%2 == 0 {
+		op.LastWriterWins, op.Node, op.BaseWrite = true, catalog.Root, catalog.WriteID{}
+		out, copies, err := n.Space(w.space).Write(ctx, b.Account, op, 0)
+		if err != nil || b.Generation() != runID || runID%2 == 0 {
 			continue // nobody was told anything
 		}
 		if out.Status != catalog.Done {
 			w.Errorf("record %s at %s: %v", name, b.Name, out.Status)
 		}
-		r.answered = append(r.answered, keptWrite{box: b.Name, life: life, kept: kept, text: texts[i]})
+		r.acked = append(r.acked, ackedWrite{box: b.Name, runID: runID, copies: copies, content: texts[i]})
 		time.Sleep(time.Second)
 	}
-	after := w.sideOf(at[0])
-	r.ordered = len(r.answered) == 2 && min(r.answered[0].kept, r.answered[1].kept) > 1 && !before.split && !after.split && before.fork == after.fork
+	after := w.splitSideOf(at[0])
+	r.ordered = len(r.acked) == 2 && min(r.acked[0].copies, r.acked[1].copies) > 1 && !before.mayBeSplit && !after.mayBeSplit && before.splitCount == after.splitCount
 	return r
 }
 
-// recordsHold guards that each record is there once, with all that was answered among its versions, and that the later change counts.
-func (w *world) recordsHold() {
-	s := w.standing()[0].Node.Space(w.space)
-	for _, r := range w.records {
+// checkRecords guards that each record is there once, with all that was answered among its versions, and that the later change counts.
+func (w *testEnv) checkRecords() {
+	s := w.remainingBoxes()[0].Node.Space(w.space)
+	for _, r := range w.recordWrites {
 		if found, _, err := s.Search(w.ctx, strings.TrimSuffix(r.name, ".json")+" kept", 10); err != nil || len(found) > 0 {
 			w.Errorf("beside record %s: %v, %v", r.name, found, err)
 		}
@@ -81,13 +81,13 @@ func (w *world) recordsHold() {
 		for _, v := range versions {
 			texts = append(texts, string(v.Content.Inline))
 		}
-		for _, k := range r.answered {
-			if !slices.Contains(texts, k.text) && !w.excused(k) {
-				w.Errorf("record %s has %q, and not %q, which %s kept in %d houses", r.name, texts, k.text, k.box, k.kept)
+		for _, k := range r.acked {
+			if !slices.Contains(texts, k.content) && !w.isLossExcused(k) {
+				w.Errorf("record %s has %q, and not %q, which %s kept in %d houses", r.name, texts, k.content, k.box, k.copies)
 			}
 		}
-		if r.ordered && len(texts) > 0 && texts[0] != r.answered[1].text {
-			w.Errorf("record %s has %q; the later change was %q", r.name, texts, r.answered[1].text)
+		if r.ordered && len(texts) > 0 && texts[0] != r.acked[1].content {
+			w.Errorf("record %s has %q; the later change was %q", r.name, texts, r.acked[1].content)
 		}
 	}
 }

@@ -17,51 +17,51 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// noticeHour makes 30 days pass in 18 seconds.
-const noticeHour = 25 * time.Millisecond
+// simulatedNoticeHour makes 30 days pass in 18 seconds.
+const simulatedNoticeHour = 25 * time.Millisecond
 
 // TestRandomRefusals has keepers refuse the owner of a space and think better of it, while things go wrong, clocks jump
 // and the circle rises to level 2. One of them stays willing, and nothing is lost. In the end all may refuse.
 func TestRandomRefusals(t *testing.T) {
-	eachSeed(t, 13, func(t *testing.T, seed uint64) {
+	forEachSeed(t, 13, func(t *testing.T, seed uint64) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		w := newWorld(t, ctx, seed, rand.NewPCG(seed, 23))
-		w.c = raftnodetest.New(t, raftnodetest.Config{Seed: seed, KeepEntries: 16, CutEntries: 48, NoticeHour: noticeHour, Logger: logger()})
-		defer w.end()
+		w := newTestEnv(t, ctx, seed, rand.NewPCG(seed, 23))
+		w.c = raftnodetest.New(t, raftnodetest.Config{Seed: seed, RetainedLogEntries: 16, CompactionThreshold: 48, NoticeHourLength: simulatedNoticeHour, Logger: testLogger()})
+		defer w.tearDown()
 		w.setUp()
-		r := w.watchRefusals(noticeHour)
-		defer r.end()
-		w.comeIn(seed, 1, 60, 20*time.Second)
-		r.comeAndGo(w.anyOne())
+		r := w.startRefusalMonitor(simulatedNoticeHour)
+		defer r.stopMonitor()
+		w.startWorkers(seed, 1, 60, 20*time.Second)
+		r.runRandomRefusals(w.randomBox())
 		w.healAll()
-		w.goHome()
-		w.check()
+		w.stopWorkers()
+		w.checkFinalInvariants()
 		if !t.Failed() && seed%2 == 1 {
-			r.allRefuse()
+			r.refuseEverywhereAndReset()
 		}
 	})
 }
 
-// aWillingHouseHasAll is the promise to people, for any story that has healed: each space is whole at a willing box, if one
+// allSpacesHaveWillingHolder is the promise to people, for any story that has healed: each space is whole at a willing box, if one
 // has room. A box counts as having room unless its keeper has set a bound.
-func (w *world) aWillingHouseHasAll() (bool, error) {
-	return allIsAtWillingHouses(w.ctx, w.standing()[0])
+func (w *testEnv) allSpacesHaveWillingHolder() (bool, error) {
+	return circleHasWillingHolders(w.ctx, w.remainingBoxes()[0])
 }
 
-// allIsAtWillingHouses is that for the circle of a box.
-func allIsAtWillingHouses(ctx context.Context, at *raftnodetest.Box) (bool, error) {
+// circleHasWillingHolders is that for the circle of a box.
+func circleHasWillingHolders(ctx context.Context, at *raftnodetest.Box) (bool, error) {
 	willing := map[ident.ShardID][]ident.BoxID{}
-	err := at.Node.Directory(func(v circlestate.View) error {
+	err := at.Node.ViewCircleState(func(v circlestate.View) error {
 		for _, s := range v.Spaces() {
 			var boxes []ident.BoxID
 			for _, b := range v.Roster().Members() {
 				set := v.BoxSettings(b.ID)
-				if set.Leaving || slices.Contains(set.Refuses, s.Owner) {
+				if set.Retiring || slices.Contains(set.RefusedAccounts, s.Owner) {
 					continue
 				}
 				boxes = append(boxes, b.ID)
-				if _, bounded := set.Room[s.Owner]; set.Given == 0 && !bounded {
+				if _, bounded := set.AccountQuotas[s.Owner]; set.CircleQuota == 0 && !bounded {
 					willing[s.ID] = nil
 				}
 			}
@@ -77,8 +77,8 @@ func allIsAtWillingHouses(ctx context.Context, at *raftnodetest.Box) (bool, erro
 	answers, err := at.Node.CircleStatus(ctx)
 	for _, st := range answers {
 		for _, sh := range st.Shards {
-			whole := func(m raftnode.MemberStatus) bool { return m.Complete() && slices.Contains(willing[sh.Shard], m.Box) }
-			if sh.Leads && slices.ContainsFunc(sh.Members, whole) {
+			isCompleteAndWilling := func(m raftnode.MemberStatus) bool { return m.IsComplete() && slices.Contains(willing[sh.Shard], m.Box) }
+			if sh.IsLeader && slices.ContainsFunc(sh.Members, isCompleteAndWilling) {
 				delete(willing, sh.Shard)
 			}
 		}
@@ -86,215 +86,215 @@ func allIsAtWillingHouses(ctx context.Context, at *raftnodetest.Box) (bool, erro
 	return len(willing) == 0, err
 }
 
-// refusals is what keepers have said of the owner of a world's space, by the true clock. It holds every change of the
+// refusalMonitor is what keepers have said of the owner of a world's space, by the true clock. It holds every change of the
 // placement against that. Its refuse, tick and read are faults for any story.
-type refusals struct {
-	*world
-	hour  time.Duration
-	owner ident.AccountID
-	end   func()
+type refusalMonitor struct {
+	*testEnv
+	noticeHourLength time.Duration
+	owner            ident.AccountID
+	stopMonitor      func()
 
-	guard  sync.Mutex // guards what follows
-	said   map[ident.BoxID]*refusal
-	placed circlestate.Placement
+	monitorMu     sync.Mutex // guards what follows
+	refusalByBox  map[ident.BoxID]*refusalRecord
+	lastPlacement circlestate.Placement
 }
 
-// refusal has the earliest moments at which the circle can have heard of something.
-type refusal struct {
-	said, read time.Time
-	kept       int // writes before it
+// refusalRecord has the earliest moments at which the circle can have heard of something.
+type refusalRecord struct {
+	refusedAt, readAt time.Time
+	writesBefore      int // writes before it
 }
 
-// watchRefusals looks at the placement until end is called.
-func (w *world) watchRefusals(hour time.Duration) *refusals {
-	r := &refusals{world: w, hour: hour, owner: recordOf(w.T, w.standing()[0], w.space).Owner, said: map[ident.BoxID]*refusal{}}
+// startRefusalMonitor looks at the placement until end is called.
+func (w *testEnv) startRefusalMonitor(hour time.Duration) *refusalMonitor {
+	r := &refusalMonitor{testEnv: w, noticeHourLength: hour, owner: spaceRecordAt(w.T, w.remainingBoxes()[0], w.space).Owner, refusalByBox: map[ident.BoxID]*refusalRecord{}}
 	ctx, cancel := context.WithCancel(w.ctx)
-	var looks sync.WaitGroup
-	looks.Go(func() {
+	var poller sync.WaitGroup
+	poller.Go(func() {
 		for ctx.Err() == nil {
-			r.look()
+			r.pollPlacements()
 			time.Sleep(250 * time.Millisecond)
 		}
 	})
-	r.end = func() { cancel(); looks.Wait() }
+	r.stopMonitor = func() { cancel(); poller.Wait() }
 	return r
 }
 
-func (r *refusals) comeAndGo(faithful *raftnodetest.Box) {
+func (r *refusalMonitor) runRandomRefusals(neverRefuses *raftnodetest.Box) {
 	for range 8 + r.rng.IntN(6) {
-		time.Sleep(r.upTo(5 * time.Second))
-		switch b, k := r.anyOne(), r.rng.IntN(8); {
-		case k < 4 && b != faithful:
-			r.refuse(b)
+		time.Sleep(r.randomDuration(5 * time.Second))
+		switch b, k := r.randomBox(), r.rng.IntN(8); {
+		case k < 4 && b != neverRefuses:
+			r.refuseOwner(b)
 		case k == 4:
-			r.tick(b)
+			r.withdrawRefusal(b)
 		case k < 7:
-			r.read(b)
+			r.markNoticeRead(b)
 		}
-		r.oneOf2(faultsOfMany, r.anyOne(), r.anyOne())
-		if r.holds(); r.rng.IntN(2) == 0 {
+		r.injectRandomFault(multiHouseFaults, r.randomBox(), r.randomBox())
+		if r.checkInvariants(); r.rng.IntN(2) == 0 {
 			r.healAll()
 		}
 	}
 }
 
-// allRefuse lets the notice for the last copy run out, and the space begin anew.
-func (r *refusals) allRefuse() {
-	for _, b := range r.standing() {
-		r.refuse(b)
+// refuseEverywhereAndReset lets the notice for the last copy run out, and the space begin anew.
+func (r *refusalMonitor) refuseEverywhereAndReset() {
+	for _, b := range r.remainingBoxes() {
+		r.refuseOwner(b)
 	}
-	for _, b := range r.standing() {
-		time.Sleep(r.upTo(4 * time.Second))
-		if b.SetClock(farOff(r.rng)); r.rng.IntN(3) > 0 {
-			r.read(b)
+	for _, b := range r.remainingBoxes() {
+		time.Sleep(r.randomDuration(4 * time.Second))
+		if b.SetClockOffset(randomLargeClockOffset(r.rng)); r.rng.IntN(3) > 0 {
+			r.markNoticeRead(b)
 		}
 	}
 	r.eventually("no box has a copy, and each says so", func() (bool, error) {
-		return !slices.ContainsFunc(r.standing(), func(b *raftnodetest.Box) bool {
+		return !slices.ContainsFunc(r.remainingBoxes(), func(b *raftnodetest.Box) bool {
 			_, err := b.Stat(r.ctx, r.space, "")
-			return !errors.Is(err, raftnode.ErrLost)
+			return !errors.Is(err, raftnode.ErrSpaceLost)
 		}), nil
 	})
-	b := r.anyOne()
-	r.tick(b)
-	if err := b.Node.BeginAnew(r.ctx, r.space); err != nil {
+	b := r.randomBox()
+	r.withdrawRefusal(b)
+	if err := b.Node.ResetLostSpace(r.ctx, r.space); err != nil {
 		r.Fatalf("begin anew: %v", err)
 	}
 	r.eventually("a willing house has all", func() (bool, error) {
-		if err := r.beginAlbumsAnew(b); err != nil {
+		if err := r.resetLostAlbums(b); err != nil {
 			return false, err
 		}
-		return r.aWillingHouseHasAll()
+		return r.allSpacesHaveWillingHolder()
 	})
 	// A box that has seen more than the empty space has refuses to answer for half a minute.
 	time.Sleep(time.Minute)
-	mustPut(r.T, r.ctx, r.anyOne(), r.space, "k0", pattern(100_000))
-	mustGet(r.T, r.ctx, r.anyOne(), r.space, "k0", pattern(100_000))
+	mustPut(r.T, r.ctx, r.randomBox(), r.space, "k0", patternBytes(100_000))
+	mustGet(r.T, r.ctx, r.randomBox(), r.space, "k0", patternBytes(100_000))
 }
 
-// beginAlbumsAnew does for the person's albums, which all have refused too, what was done for the space.
-func (r *refusals) beginAlbumsAnew(b *raftnodetest.Box) error {
+// resetLostAlbums does for the person's albums, which all have refused too, what was done for the space.
+func (r *refusalMonitor) resetLostAlbums(b *raftnodetest.Box) error {
 	var lost []ident.ShardID
-	err := b.Node.Directory(func(v circlestate.View) error {
+	err := b.Node.ViewCircleState(func(v circlestate.View) error {
 		for _, s := range v.Spaces() {
-			if p, _ := v.Placement(s.ID); s.Owner == r.owner && s.ID != r.space && p.Loss != nil {
+			if p, _ := v.Placement(s.ID); s.Owner == r.owner && s.ID != r.space && p.Lost != nil {
 				lost = append(lost, s.ID)
 			}
 		}
 		return nil
 	})
 	for _, id := range lost {
-		err = errors.Join(err, b.Node.BeginAnew(r.ctx, id))
+		err = errors.Join(err, b.Node.ResetLostSpace(r.ctx, id))
 	}
 	return err
 }
 
-func (r *refusals) refuse(b *raftnodetest.Box) {
+func (r *refusalMonitor) refuseOwner(b *raftnodetest.Box) {
 	r.mu.Lock()
-	kept := len(r.kept)
+	ackedCount := len(r.ackedWrites)
 	r.mu.Unlock()
-	r.note(b, func(old *refusal) *refusal {
+	r.updateRefusalRecord(b, func(old *refusalRecord) *refusalRecord {
 		if old == nil {
-			return &refusal{said: time.Now(), kept: kept}
+			return &refusalRecord{refusedAt: time.Now(), writesBefore: ackedCount}
 		}
 		return old
 	})
-	r.say(b, r.owner)
+	r.setRefusalList(b, r.owner)
 }
 
-func (r *refusals) tick(b *raftnodetest.Box) {
-	if r.say(b) {
-		r.note(b, func(*refusal) *refusal { return nil })
+func (r *refusalMonitor) withdrawRefusal(b *raftnodetest.Box) {
+	if r.setRefusalList(b) {
+		r.updateRefusalRecord(b, func(*refusalRecord) *refusalRecord { return nil })
 	}
 }
 
-// read has the person read of the refusal of a box, at any house.
-func (r *refusals) read(b *raftnodetest.Box) {
-	r.note(b, func(old *refusal) *refusal {
-		if old != nil && old.read.IsZero() {
-			old.read = time.Now()
+// markNoticeRead has the person read of the refusal of a box, at any house.
+func (r *refusalMonitor) markNoticeRead(b *raftnodetest.Box) {
+	r.updateRefusalRecord(b, func(old *refusalRecord) *refusalRecord {
+		if old != nil && old.readAt.IsZero() {
+			old.readAt = time.Now()
 		}
 		return old
 	})
-	if n, err := r.anyOne().Running(); err == nil {
+	if n, err := r.randomBox().RunningNode(); err == nil {
 		ctx, end := context.WithTimeout(r.ctx, 2*time.Second)
 		defer end()
-		_, _ = n.Command(ctx, circlestate.Command{ReadRefusal: &circlestate.ReadRefusal{Box: b.Key.BoxID(), Account: r.owner}}) // or not
+		_, _ = n.ProposeCommand(ctx, circlestate.Command{MarkNoticeRead: &circlestate.MarkNoticeRead{Box: b.Key.BoxID(), Account: r.owner}}) // or not
 	}
 }
 
-func (r *refusals) say(b *raftnodetest.Box, refuses ...ident.AccountID) (done bool) {
-	defer r.ownSettings()()
+func (r *refusalMonitor) setRefusalList(b *raftnodetest.Box, refuses ...ident.AccountID) (done bool) {
+	defer r.lockSettings()()
 	ctx, end := context.WithTimeout(r.ctx, 5*time.Second)
 	defer end()
-	return b.Set(ctx, func(s *circlestate.BoxSettings) { s.Refuses = refuses }) == nil
+	return b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.RefusedAccounts = refuses }) == nil
 }
 
-// note changes what is known of a box, after all that happened before was judged.
-func (r *refusals) note(b *raftnodetest.Box, change func(*refusal) *refusal) {
-	r.look()
-	r.guard.Lock()
-	defer r.guard.Unlock()
-	r.said[b.Key.BoxID()] = change(r.said[b.Key.BoxID()])
+// updateRefusalRecord changes what is known of a box, after all that happened before was judged.
+func (r *refusalMonitor) updateRefusalRecord(b *raftnodetest.Box, change func(*refusalRecord) *refusalRecord) {
+	r.pollPlacements()
+	r.monitorMu.Lock()
+	defer r.monitorMu.Unlock()
+	r.refusalByBox[b.Key.BoxID()] = change(r.refusalByBox[b.Key.BoxID()])
 }
 
-// look judges the newest placement that any box knows.
-func (r *refusals) look() {
-	for _, b := range r.standing() {
-		if n, err := b.Running(); err == nil {
-			_ = n.Directory(func(v circlestate.View) error { // it may be going down
-				r.judge(v)
+// pollPlacements judges the newest placement that any box knows.
+func (r *refusalMonitor) pollPlacements() {
+	for _, b := range r.remainingBoxes() {
+		if n, err := b.RunningNode(); err == nil {
+			_ = n.ViewCircleState(func(v circlestate.View) error { // it may be going down
+				r.checkPlacementChange(v)
 				return nil
 			})
 		}
 	}
 }
 
-// judge guards that a refused copy goes only when its notice is over, or two willing houses have the bytes of all.
-func (r *refusals) judge(v circlestate.View) {
-	r.guard.Lock()
-	defer r.guard.Unlock()
-	was := r.placed
-	is, _ := v.Placement(r.space)
-	if is.Version <= was.Version {
+// checkPlacementChange guards that a refused copy goes only when its notice is over, or two willing houses have the bytes of all.
+func (r *refusalMonitor) checkPlacementChange(v circlestate.View) {
+	r.monitorMu.Lock()
+	defer r.monitorMu.Unlock()
+	previous := r.lastPlacement
+	current, _ := v.Placement(r.space)
+	if current.Version <= previous.Version {
 		return
 	}
-	r.placed = is
-	refuses := func(box ident.BoxID) bool { return slices.Contains(v.BoxSettings(box).Refuses, r.owner) }
+	r.lastPlacement = current
+	refuses := func(box ident.BoxID) bool { return slices.Contains(v.BoxSettings(box).RefusedAccounts, r.owner) }
 	others := 0
-	for _, one := range was.Replicas {
-		if !refuses(one.Box) {
+	for _, rep := range previous.Replicas {
+		if !refuses(rep.Box) {
 			others++
 		}
 	}
-	for _, one := range was.Replicas {
-		n := r.said[one.Box]
-		stays := is.NumberAt(one.Box) != 0 || !v.Roster().Active(one.Box) || v.BoxSettings(one.Box).Leaving
-		if stays || n == nil || !refuses(one.Box) || others >= 3 || v.Level() >= 2 && r.over(n) {
+	for _, rep := range previous.Replicas {
+		n := r.refusalByBox[rep.Box]
+		stays := current.ReplicaIDAt(rep.Box) != 0 || !v.Roster().IsActive(rep.Box) || v.BoxSettings(rep.Box).Retiring
+		if stays || n == nil || !refuses(rep.Box) || others >= 3 || v.Level() >= 2 && r.isNoticeOver(n) {
 			continue
 		}
-		if houses := r.housesWithAll(is, n.kept); houses < 2 {
-			r.Errorf("the copy at %s goes %v after its refusal, and %d other houses have everything", r.c.Named(one.Box), time.Since(n.said), houses)
+		if houses := r.countHousesWithWrites(current, n.writesBefore); houses < 2 {
+			r.Errorf("the copy at %s goes %v after its refusal, and %d other houses have everything", r.c.BoxName(rep.Box), time.Since(n.refusedAt), houses)
 		}
 	}
 }
 
-func (r *refusals) over(n *refusal) bool {
-	return time.Since(n.said) >= 90*24*r.hour || !n.read.IsZero() && time.Since(n.read) >= 30*24*r.hour
+func (r *refusalMonitor) isNoticeOver(n *refusalRecord) bool {
+	return time.Since(n.refusedAt) >= 90*24*r.noticeHourLength || !n.readAt.IsZero() && time.Since(n.readAt) >= 30*24*r.noticeHourLength
 }
 
-// housesWithAll counts the houses of a placement on whose disks are the bytes of the first writes.
-func (r *refusals) housesWithAll(p circlestate.Placement, writes int) int {
+// countHousesWithWrites counts the houses of a placement on whose disks are the bytes of the first writes.
+func (r *refusalMonitor) countHousesWithWrites(p circlestate.Placement, writes int) int {
 	r.mu.Lock()
-	kept := slices.Clone(r.kept[:writes])
+	acked := slices.Clone(r.ackedWrites[:writes])
 	r.mu.Unlock()
 	houses := map[string]bool{}
-	for _, one := range p.Replicas {
-		b := r.c.Box(r.c.Named(one.Box))
-		lacks := func(k keptWrite) bool {
-			return k.kept > 1 && len(k.text) > manifest.InlineMax && !b.Disk.Off() && !here(b, chunk.Sum([]byte(k.text)))
+	for _, rep := range p.Replicas {
+		b := r.c.Box(r.c.BoxName(rep.Box))
+		lacks := func(k ackedWrite) bool {
+			return k.copies > 1 && len(k.content) > manifest.MaxInlineSize && !b.Disk.IsPoweredOff() && !hasChunkOnDisk(b, chunk.Sum([]byte(k.content)))
 		}
-		if !slices.ContainsFunc(kept, lacks) {
+		if !slices.ContainsFunc(acked, lacks) {
 			houses[b.House] = true
 		}
 	}

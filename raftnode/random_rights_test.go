@@ -12,152 +12,154 @@ import (
 
 // The model of who may do what. It knows no trails: only what was asked, when, where, and what was answered.
 
-// deed is a command that was answered with yes, or not at all.
-type deed struct {
-	kind  deedKind
-	album ident.ShardID
-	who   ident.AccountID
-	may   circlestate.Right
-	link  [32]byte
+// sharingAction is a command that was answered with yes, or not at all.
+type sharingAction struct {
+	kind     sharingActionKind
+	album    ident.ShardID
+	account  ident.AccountID
+	right    circlestate.Permission
+	linkHash [32]byte
 
-	yes          bool
+	succeeded    bool
 	began, ended time.Time
-	side
+	splitSide
 }
 
-type deedKind int
+type sharingActionKind int
 
 const (
-	setsRight deedKind = iota + 1
-	leaves
-	makesLink
-	dropsLink
+	actionSetRight sharingActionKind = iota + 1
+	actionRemoveAccount
+	actionCreateLink
+	actionDropLink
 )
 
-// side is where a deed was done.
-type side struct {
-	box   string
-	fork  int
-	split bool // the circle may have two histories
-	alone bool // this box is sure to have one of its own
+// splitSide is where a deed was done.
+type splitSide struct {
+	box           string
+	splitCount    int
+	mayBeSplit    bool // the circle may have two histories
+	hasOwnHistory bool // this box is sure to have one of its own
 }
 
-// straggles is how long a command without an answer may still be on its way.
-const straggles = time.Minute
+// maxCommandDelay is how long a command without an answer may still be on its way.
+const maxCommandDelay = time.Minute
 
-// mayFollow reports whether a deed may have been decided in knowledge of another.
-func (d deed) mayFollow(o deed) bool {
-	if d.alone && o.alone && d.fork == o.fork && d.box != o.box {
+// mayHaveSeen reports whether a deed may have been decided in knowledge of another.
+func (d sharingAction) mayHaveSeen(o sharingAction) bool {
+	if d.hasOwnHistory && o.hasOwnHistory && d.splitCount == o.splitCount && d.box != o.box {
 		return false
 	}
-	return !d.ended.Before(o.began) || !d.yes && d.ended.Add(straggles).After(o.began)
+	return !d.ended.Before(o.began) || !d.succeeded && d.ended.Add(maxCommandDelay).After(o.began)
 }
 
-// replaces reports whether a deed is sure to have been decided in knowledge of another.
-func (d deed) replaces(o deed) bool {
-	oneHistory := !d.split || d.alone && o.alone && d.side == o.side
-	return o.yes && o.ended.Before(d.began) && oneHistory
+// supersedes reports whether a deed is sure to have been decided in knowledge of another.
+func (d sharingAction) supersedes(o sharingAction) bool {
+	oneHistory := !d.mayBeSplit || d.hasOwnHistory && o.hasOwnHistory && d.splitSide == o.splitSide
+	return o.succeeded && o.ended.Before(d.began) && oneHistory
 }
 
-func (s *sharing) those(fits func(deed) bool) []deed {
-	return slices.DeleteFunc(slices.Clone(s.deeds), func(d deed) bool { return !fits(d) })
+func (s *sharingLog) filterActions(matches func(sharingAction) bool) []sharingAction {
+	return slices.DeleteFunc(slices.Clone(s.actions), func(d sharingAction) bool { return !matches(d) })
 }
 
-// asked reports whether there is such a deed, and one with a yes.
-func (s *sharing) asked(fits func(deed) bool) (tried, yes bool) {
-	all := s.those(fits)
-	return len(all) > 0, slices.ContainsFunc(all, func(d deed) bool { return d.yes })
+// findOutcome reports whether there is such a deed, and one with a yes.
+func (s *sharingLog) findOutcome(matches func(sharingAction) bool) (tried, succeeded bool) {
+	all := s.filterActions(matches)
+	return len(all) > 0, slices.ContainsFunc(all, func(d sharingAction) bool { return d.succeeded })
 }
 
-func (s *sharing) left(who ident.AccountID) (tried, yes bool) {
-	return s.asked(func(d deed) bool { return d.kind == leaves && d.who == who })
+func (s *sharingLog) accountRemoval(account ident.AccountID) (tried, succeeded bool) {
+	return s.findOutcome(func(d sharingAction) bool { return d.kind == actionRemoveAccount && d.account == account })
 }
 
-func (s *sharing) rights(album ident.ShardID, who ident.AccountID) []deed {
-	return s.those(func(d deed) bool { return d.kind == setsRight && d.album == album && d.who == who })
+func (s *sharingLog) rightChanges(album ident.ShardID, account ident.AccountID) []sharingAction {
+	return s.filterActions(func(d sharingAction) bool {
+		return d.kind == actionSetRight && d.album == album && d.account == account
+	})
 }
 
-// madeOnABranch returns the albums that may have begun twice, each time with the first term: again when they came home.
-func (s *sharing) madeOnABranch() (shards []string) {
+// albumsCreatedOnBranch returns the albums that may have begun twice, each time with the first term: again when they came home.
+func (s *sharingLog) albumsCreatedOnBranch() (shards []string) {
 	for _, a := range s.albums {
-		if made := s.rights(a.ID, a.Owner); len(made) > 0 && made[0].split {
+		if made := s.rightChanges(a.ID, a.Owner); len(made) > 0 && made[0].mayBeSplit {
 			shards = append(shards, a.ID.String())
 		}
 	}
 	return shards
 }
 
-// inherited reports whether an album may have gone to an heir, who then cares for it unasked.
-func (s *sharing) inherited(album ident.ShardID) bool {
+// mayBeInherited reports whether an album may have gone to an heir, who then cares for it unasked.
+func (s *sharingLog) mayBeInherited(album ident.ShardID) bool {
 	return slices.ContainsFunc(s.albums, func(a circlestate.Space) bool {
-		tried, _ := s.left(a.Owner)
+		tried, _ := s.accountRemoval(a.Owner)
 		return a.ID == album && tried
 	})
 }
 
-// bounds returns the least and the most that a guest may do in an album when all houses are together.
-func (s *sharing) bounds(album ident.ShardID, who ident.AccountID) (least, most circlestate.Right) {
-	deeds := s.rights(album, who)
-	for _, d := range deeds {
-		most = max(most, d.may)
+// rightBounds returns the least and the most that a guest may do in an album when all houses are together.
+func (s *sharingLog) rightBounds(album ident.ShardID, account ident.AccountID) (least, most circlestate.Permission) {
+	actions := s.rightChanges(album, account)
+	for _, d := range actions {
+		most = max(most, d.right)
 	}
-	for _, d := range deeds {
-		low, high := d.may, d.may
-		for _, o := range deeds {
-			if o.mayFollow(d) {
-				high = max(high, o.may)
+	for _, d := range actions {
+		low, high := d.right, d.right
+		for _, o := range actions {
+			if o.mayHaveSeen(d) {
+				high = max(high, o.right)
 			}
-			if !d.replaces(o) {
-				low = min(low, o.may)
+			if !d.supersedes(o) {
+				low = min(low, o.right)
 			}
 		}
-		if d.yes {
+		if d.succeeded {
 			least, most = max(least, low), min(most, high)
 		}
 	}
-	if most > circlestate.Nothing && s.inherited(album) {
-		most = circlestate.Care
+	if most > circlestate.PermissionNone && s.mayBeInherited(album) {
+		most = circlestate.PermissionManage
 	}
-	switch tried, yes := s.left(who); {
-	case yes:
-		return circlestate.Nothing, circlestate.Nothing
+	switch tried, succeeded := s.accountRemoval(account); {
+	case succeeded:
+		return circlestate.PermissionNone, circlestate.PermissionNone
 	case tried:
-		return circlestate.Nothing, most
+		return circlestate.PermissionNone, most
 	}
 	return least, most
 }
 
-// fate says whether a link must open, and whether it must not. It ends when its maker no longer cares for the album.
-func (s *sharing) fate(l circlestate.Link) (opens, ended bool) {
-	_, made := s.asked(func(d deed) bool { return d.kind == makesLink && d.link == l.Hash })
-	dropTried, dropped := s.asked(func(d deed) bool { return d.kind == dropsLink && d.link == l.Hash })
-	if gone, _ := s.left(l.By); gone || s.inherited(l.Space) {
+// expectedLinkState says whether a link must open, and whether it must not. It ends when its maker no longer cares for the album.
+func (s *sharingLog) expectedLinkState(l circlestate.ShareLink) (mustOpen, mustBeRevoked bool) {
+	_, made := s.findOutcome(func(d sharingAction) bool { return d.kind == actionCreateLink && d.linkHash == l.Hash })
+	dropTried, dropped := s.findOutcome(func(d sharingAction) bool { return d.kind == actionDropLink && d.linkHash == l.Hash })
+	if gone, _ := s.accountRemoval(l.CreatedBy); gone || s.mayBeInherited(l.Space) {
 		return false, dropped
 	}
-	lowered := slices.ContainsFunc(s.rights(l.Space, l.By), func(d deed) bool { return d.may < circlestate.Care })
-	_, most := s.bounds(l.Space, l.By)
-	return made && !dropTried && !lowered, dropped || lowered && most < circlestate.Care
+	lowered := slices.ContainsFunc(s.rightChanges(l.Space, l.CreatedBy), func(d sharingAction) bool { return d.right < circlestate.PermissionManage })
+	_, most := s.rightBounds(l.Space, l.CreatedBy)
+	return made && !dropTried && !lowered, dropped || lowered && most < circlestate.PermissionManage
 }
 
-// rightsHold guards that nobody reads what was taken from them, that nobody lost what was given, and that
+// checkRights guards that nobody reads what was taken from them, that nobody lost what was given, and that
 // photos stay when those go who put them in.
-func (w *world) rightsHold() {
-	home := w.eventually("every branch is home", func() (bool, error) {
-		same, err := w.c.Same(ident.CircleShard)
-		return same && !slices.ContainsFunc(w.standing(), func(b *raftnodetest.Box) bool { return len(branchesAt(w.T, b)) > 0 }), err
+func (w *testEnv) checkRights() {
+	merged := w.eventually("every branch is home", func() (bool, error) {
+		same, err := w.c.StatesEqual(ident.CircleShard)
+		return same && !slices.ContainsFunc(w.remainingBoxes(), func(b *raftnodetest.Box) bool { return len(branchFilesAt(w.T, b)) > 0 }), err
 	})
-	if !home {
+	if !merged {
 		return
 	}
 	s := &w.sharing
-	w.Logf("%d boxes, %d guests, %d albums, %d links, %d photos, %d deeds, %d of them on a branch", len(w.standing()),
-		len(s.guests), 1+len(s.albums), len(s.links), len(s.photos), len(s.deeds), len(s.those(func(d deed) bool { return d.alone })))
-	for _, b := range w.standing() {
-		if err := b.Node.Directory(w.sharing.holdsIn); err != nil {
+	w.Logf("%d boxes, %d guests, %d albums, %d links, %d photos, %d deeds, %d of them on a branch", len(w.remainingBoxes()),
+		len(s.guests), 1+len(s.albums), len(s.links), len(s.photos), len(s.actions), len(s.filterActions(func(d sharingAction) bool { return d.hasOwnHistory })))
+	for _, b := range w.remainingBoxes() {
+		if err := b.Node.ViewCircleState(w.sharing.checkCircleState); err != nil {
 			w.Errorf("at %s: %v", b.Name, err)
 		}
 		for _, p := range w.sharing.photos {
-			if p.kept > 1 || len(w.burnt)+len(w.lost) == 0 {
+			if p.copies > 1 || len(w.destroyed)+len(w.lastLossyRun) == 0 {
 				w.eventually(p.name+" is at "+b.Name, func() (bool, error) {
 					got, err := b.Get(w.ctx, p.album, p.name)
 					return string(got) == p.name, err
@@ -167,7 +169,7 @@ func (w *world) rightsHold() {
 	}
 }
 
-func (s *sharing) holdsIn(v circlestate.View) error {
+func (s *sharingLog) checkCircleState(v circlestate.View) error {
 	albums := v.Spaces()
 	for _, made := range s.albums {
 		if _, ok := v.Space(made.ID); !ok { // then nobody may do anything there
@@ -175,24 +177,24 @@ func (s *sharing) holdsIn(v circlestate.View) error {
 		}
 	}
 	for _, album := range albums {
-		for _, who := range s.guests {
-			if least, most := s.bounds(album.ID, who); album.May(who) < least || album.May(who) > most {
-				acc, _ := v.Account(who)
-				return fmt.Errorf("guest %s (removed: %v) has right %d in %+v, want %d to %d after %v", who, acc.Removed, album.May(who), album, least, most,
-					s.those(func(d deed) bool { return d.who == who }))
+		for _, account := range s.guests {
+			if least, most := s.rightBounds(album.ID, account); album.PermissionOf(account) < least || album.PermissionOf(account) > most {
+				acc, _ := v.Account(account)
+				return fmt.Errorf("guest %s (removed: %v) has right %d in %+v, want %d to %d after %v", account, acc.Removed, album.PermissionOf(account), album, least, most,
+					s.filterActions(func(d sharingAction) bool { return d.account == account }))
 			}
 		}
 	}
 	for _, l := range s.links {
-		_, open := v.OpenLink(l.Hash, 1)
-		if opens, ended := s.fate(l); open && ended || !open && opens {
-			return fmt.Errorf("link %.4x of %s opens: %v, after %v and %v", l.Hash, l.By, open,
-				s.those(func(d deed) bool { return d.link == l.Hash }), s.rights(l.Space, l.By))
+		_, open := v.UsableShareLink(l.Hash, 1)
+		if mustOpen, mustBeRevoked := s.expectedLinkState(l); open && mustBeRevoked || !open && mustOpen {
+			return fmt.Errorf("link %.4x of %s opens: %v, after %v and %v", l.Hash, l.CreatedBy, open,
+				s.filterActions(func(d sharingAction) bool { return d.linkHash == l.Hash }), s.rightChanges(l.Space, l.CreatedBy))
 		}
 	}
 	return nil
 }
 
-func (d deed) String() string {
-	return fmt.Sprintf("(%s kind %d right %d yes %v at %+v)", d.began.Format("15:04:05.000"), d.kind, d.may, d.yes, d.side)
+func (d sharingAction) String() string {
+	return fmt.Sprintf("(%s kind %d right %d yes %v at %+v)", d.began.Format("15:04:05.000"), d.kind, d.right, d.succeeded, d.splitSide)
 }

@@ -23,125 +23,125 @@ import (
 // circle of three to five houses while things go wrong (see the table of faults). Then
 // all heals, and the promises of the package are checked.
 func TestRandomCircles(t *testing.T) {
-	eachSeedWithLaptops(t, runRandom)
+	forEachSeedWithSyncClients(t, runCirclesScenario)
 }
 
-// world is one random run.
-type world struct {
+// testEnv is one random run.
+type testEnv struct {
 	*testing.T
-	ctx    context.Context
-	c      *raftnodetest.Circle
-	space  ident.ShardID
-	rng    *rand.Rand // of the faults
-	hist   history
-	levels levels
-	first  atomic.Pointer[finding]
+	ctx          context.Context
+	c            *raftnodetest.Circle
+	space        ident.ShardID
+	rng          *rand.Rand // of the faults
+	registerOps  registerHistory
+	upgrade      upgradeState
+	firstFailure atomic.Pointer[violation]
 
-	people  sync.WaitGroup
-	laptops []*laptop
-	sharing sharing
-	records []twice // one goroutine writes it, and the checker reads it when that has ended
-	stop    chan struct{}
+	workers      sync.WaitGroup
+	syncClients  []*syncClient
+	sharing      sharingLog
+	recordWrites []recordWritePair // one goroutine writes it, and the checker reads it when that has ended
+	stop         chan struct{}
 
-	mu    sync.Mutex // guards what follows
-	kept  []keptWrite
-	burnt map[string]bool
-	left  map[string]bool   // retired: nothing of theirs is excused
-	calls int               // operations begun, for the names of files
-	forks int               // how often both houses went on alone; the registers are others afterwards
-	rose  bool              // see risen
-	cards bool              // disks forget: the houses may part at any time, and only the end is judged
-	apart bool              // they do now: reads and writes of two sides are not linearizable
-	lost  map[string]uint64 // the last life of which a box's disk may have lost something
+	mu            sync.Mutex // guards what follows
+	ackedWrites   []ackedWrite
+	destroyed     map[string]bool
+	retired       map[string]bool   // retired: nothing of theirs is excused
+	opCount       int               // operations begun, for the names of files
+	splitCount    int               // how often both houses went on alone; the registers are others afterwards
+	upgraded      bool              // see risen
+	disksRollBack bool              // disks forget: the houses may part at any time, and only the end is judged
+	splitBrain    bool              // they do now: reads and writes of two sides are not linearizable
+	lastLossyRun  map[string]uint64 // the last life of which a box's disk may have lost something
 }
 
-// keptWrite is a write that somebody was told is kept.
-type keptWrite struct {
-	id    catalog.WriteID
-	box   string    // where it was accepted
-	life  uint64    // of the box
-	kept  int       // houses
-	text  string    // its content
-	audit bool      // nobody removes it: it must be seen at its box at any time
-	at    time.Time // when it was acknowledged
+// ackedWrite is a write that somebody was told is kept.
+type ackedWrite struct {
+	id              catalog.WriteID
+	box             string    // where it was accepted
+	runID           uint64    // of the box
+	copies          int       // houses
+	content         string    // its content
+	mustStayVisible bool      // nobody removes it: it must be seen at its box at any time
+	ackedAt         time.Time // when it was acknowledged
 }
 
-func runRandom(t *testing.T, seed uint64) *world {
+func runCirclesScenario(t *testing.T, seed uint64) *testEnv {
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
 	defer cancel()
-	w := newWorld(t, ctx, seed, rand.NewPCG(seed, 1))
-	defer w.end()
+	w := newTestEnv(t, ctx, seed, rand.NewPCG(seed, 1))
+	defer w.tearDown()
 	w.setUp()
-	w.comeIn(seed, 6, 2, 2*time.Minute)
-	w.people.Go(func() { w.visit(rand.New(rand.NewPCG(seed, 400))) })
-	w.people.Go(func() { w.watchStatus(rand.New(rand.NewPCG(seed, 500))) })
-	w.faults()
+	w.startWorkers(seed, 6, 2, 2*time.Minute)
+	w.workers.Go(func() { w.runSiteVisitor(rand.New(rand.NewPCG(seed, 400))) })
+	w.workers.Go(func() { w.runStatusChecker(rand.New(rand.NewPCG(seed, 500))) })
+	w.injectFaults()
 	w.healAll()
 	time.Sleep(5 * time.Second)
-	w.goHome()
-	w.check()
+	w.stopWorkers()
+	w.checkFinalInvariants()
 	return w
 }
 
-// comeIn lets people use the circle until goHome, and update their boxes within span.
-func (w *world) comeIn(seed uint64, people int, draws uint64, span time.Duration) {
-	for _, b := range w.c.All() {
-		b.SetRoom(1 << 30) // see forGood
+// startWorkers lets people use the circle until stopWorkers, and update their boxes within span.
+func (w *testEnv) startWorkers(seed uint64, users int, rngStream uint64, span time.Duration) {
+	for _, b := range w.c.AllBoxes() {
+		b.SetFreeSpace(1 << 30) // see purgeLargeFile
 	}
-	w.openLaptops(seed)
-	w.people.Go(func() { w.share(rand.New(rand.NewPCG(seed, 300))) })
-	w.people.Go(func() { w.update(rand.New(rand.NewPCG(seed, 100+draws)), span) })
-	for i := range people {
-		rng := rand.New(rand.NewPCG(seed, uint64(i)+draws))
-		w.people.Go(func() { w.client(rng) })
+	w.startSyncClients(seed)
+	w.workers.Go(func() { w.runAlbumSharing(rand.New(rand.NewPCG(seed, 300))) })
+	w.workers.Go(func() { w.runRollingUpgrade(rand.New(rand.NewPCG(seed, 100+rngStream)), span) })
+	for i := range users {
+		rng := rand.New(rand.NewPCG(seed, uint64(i)+rngStream))
+		w.workers.Go(func() { w.runUser(rng) })
 	}
 }
 
-func (w *world) goHome() {
+func (w *testEnv) stopWorkers() {
 	select {
 	case <-w.stop:
 	default:
 		close(w.stop)
 	}
-	w.people.Wait()
+	w.workers.Wait()
 }
 
-// end ends a run, also one that has failed in the middle, so that the next can begin.
-func (w *world) end() {
-	w.goHome()
+// tearDown ends a run, also one that has failed in the middle, so that the next can begin.
+func (w *testEnv) tearDown() {
+	w.stopWorkers()
 	w.c.Close()
-	if f := w.first.Load(); f != nil {
-		w.c.Said.DumpBefore(w.T, 150, f.at)
-		w.Log("and then:", f.what)
+	if f := w.firstFailure.Load(); f != nil {
+		w.c.Logs.DumpBefore(w.T, 150, f.occurredAt)
+		w.Log("and then:", f.message)
 	} else if w.Failed() {
-		w.c.Said.Dump(w.T, 150)
+		w.c.Logs.Dump(w.T, 150)
 	}
 }
 
-// finding is a broken promise.
-type finding struct {
-	at   time.Time
-	what string
+// violation is a broken promise.
+type violation struct {
+	occurredAt time.Time
+	message    string
 }
 
 // Errorf fails the run, which goes on. At its end it tells what led to the first failure.
-func (w *world) Errorf(format string, args ...any) {
+func (w *testEnv) Errorf(format string, args ...any) {
 	w.Helper()
-	w.first.CompareAndSwap(nil, &finding{time.Now(), fmt.Sprintf(format, args...)})
+	w.firstFailure.CompareAndSwap(nil, &violation{time.Now(), fmt.Sprintf(format, args...)})
 	w.T.Errorf(format, args...)
 }
 
-func newWorld(t *testing.T, ctx context.Context, seed uint64, draws *rand.PCG) *world {
-	return &world{
-		T: t, ctx: ctx, rng: rand.New(draws), stop: make(chan struct{}), burnt: map[string]bool{}, left: map[string]bool{}, lost: map[string]uint64{},
-		levels: levels{settings: make(chan struct{}, 1)},
-		c:      raftnodetest.New(t, raftnodetest.Config{Seed: seed, KeepEntries: 16, CutEntries: 48, Logger: logger()}),
+func newTestEnv(t *testing.T, ctx context.Context, seed uint64, source *rand.PCG) *testEnv {
+	return &testEnv{
+		T: t, ctx: ctx, rng: rand.New(source), stop: make(chan struct{}), destroyed: map[string]bool{}, retired: map[string]bool{}, lastLossyRun: map[string]uint64{},
+		upgrade: upgradeState{settingsLock: make(chan struct{}, 1)},
+		c:       raftnodetest.New(t, raftnodetest.Config{Seed: seed, RetainedLogEntries: 16, CompactionThreshold: 48, Logger: testLogger()}),
 	}
 }
 
 // setUp makes a circle of three to five boxes in at least three houses: a fourth may
 // stand in the first one's.
-func (w *world) setUp() {
+func (w *testEnv) setUp() {
 	names := []string{"a", "b", "c", "d", "e"}[:3+w.rng.IntN(3)]
 	houses := map[string]bool{}
 	for i, name := range names {
@@ -150,77 +150,77 @@ func (w *world) setUp() {
 			house = "a house"
 		}
 		houses[house] = true
-		if _, err := w.c.Add(w.ctx, name, house); err != nil {
+		if _, err := w.c.AddBox(w.ctx, name, house); err != nil {
 			w.Fatalf("add %s: %v", name, err)
 		}
 	}
-	waitVoters(w.T, w.ctx, w.c, ident.CircleShard, (len(houses)-1)/2*2+1)
+	waitForVoterCount(w.T, w.ctx, w.c, ident.CircleShard, (len(houses)-1)/2*2+1)
 	var err error
-	if w.space, err = w.c.All()[0].NewSpace(w.ctx, "files"); err != nil {
+	if w.space, err = w.c.AllBoxes()[0].CreateSpace(w.ctx, "files"); err != nil {
 		w.Fatal(err)
 	}
-	waitVoters(w.T, w.ctx, w.c, w.space, 3)
-	w.c.Mesh.SetLinks(transport.Link{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
+	waitForVoterCount(w.T, w.ctx, w.c, w.space, 3)
+	w.c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
 }
 
-// standing returns the boxes that did neither burn nor retire.
-func (w *world) standing() []*raftnodetest.Box {
+// remainingBoxes returns the boxes that did neither burn nor retire.
+func (w *testEnv) remainingBoxes() []*raftnodetest.Box {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.DeleteFunc(w.c.All(), func(b *raftnodetest.Box) bool { return w.burnt[b.Name] || w.left[b.Name] })
+	return slices.DeleteFunc(w.c.AllBoxes(), func(b *raftnodetest.Box) bool { return w.destroyed[b.Name] || w.retired[b.Name] })
 }
 
-func (w *world) oneOf(rng *rand.Rand) *raftnodetest.Box {
-	all := w.standing()
+func (w *testEnv) pickBox(rng *rand.Rand) *raftnodetest.Box {
+	all := w.remainingBoxes()
 	return all[rng.IntN(len(all))]
 }
 
-// client is one person, who uses whatever box is at hand.
-func (w *world) client(rng *rand.Rand) {
+// runUser is one person, who uses whatever box is at hand.
+func (w *testEnv) runUser(rng *rand.Rand) {
 	for {
 		select {
 		case <-w.stop:
 			return
 		case <-time.After(time.Duration(20+rng.IntN(400)) * time.Millisecond):
 		}
-		w.act(rng, w.oneOf(rng))
+		w.doRandomOp(rng, w.pickBox(rng))
 	}
 }
 
-func (w *world) act(rng *rand.Rand, b *raftnodetest.Box) {
+func (w *testEnv) doRandomOp(rng *rand.Rand, b *raftnodetest.Box) {
 	ctx, cancel := context.WithTimeout(w.ctx, 40*time.Second)
 	defer cancel()
 	w.mu.Lock()
-	w.calls++
-	n, forks, apart := w.calls, w.forks, w.apart
+	w.opCount++
+	n, splitCount, splitBrain := w.opCount, w.splitCount, w.splitBrain
 	w.mu.Unlock()
 	switch k := rng.IntN(20); {
-	case k < 2 && w.risen():
-		w.putIf(ctx, b, w.keptName(ctx, rng, b), n)
+	case k < 2 && w.isUpgraded():
+		w.putConditional(ctx, b, w.pickPermanentName(ctx, rng, b), n)
 	case k < 6:
-		w.put(ctx, b, w.keptName(ctx, rng, b), n, rng.IntN(8) == 0, true)
+		w.putAndRecord(ctx, b, w.pickPermanentName(ctx, rng, b), n, rng.IntN(8) == 0, true)
 	case k < 7 && n%4 == 0:
-		w.forGood(ctx, rng, b, n)
+		w.purgeLargeFile(ctx, rng, b, n)
 	case k < 9:
-		w.put(ctx, b, fmt.Sprintf("r%d", rng.IntN(3)), n, false, false)
+		w.putAndRecord(ctx, b, fmt.Sprintf("r%d", rng.IntN(3)), n, false, false)
 	case k < 10:
 		_, _, _ = b.Remove(ctx, w.space, fmt.Sprintf("r%d", rng.IntN(3))) // what it removes, check restores
 	case k < 11:
-		_, _, _ = b.Move(ctx, w.space, w.keptName(ctx, rng, b), fmt.Sprintf("moved-%d", n)) // nothing may get lost by it
-	case w.cards:
+		_, _, _ = b.Move(ctx, w.space, w.pickPermanentName(ctx, rng, b), fmt.Sprintf("moved-%d", n)) // nothing may get lost by it
+	case w.disksRollBack:
 	case k < 13:
-		w.oneListADigest(ctx, b)
-		w.audit(ctx, b)
-	case apart:
+		w.checkDigestIdentifiesListing(ctx, b)
+		w.checkOwnWritesVisible(ctx, b)
+	case splitBrain:
 	case k < 17:
-		w.readRegister(ctx, b, 2*forks+rng.IntN(2))
+		w.readRegister(ctx, b, 2*splitCount+rng.IntN(2))
 	default:
-		w.writeRegister(ctx, b, 2*forks+rng.IntN(2), n)
+		w.writeRegister(ctx, b, 2*splitCount+rng.IntN(2), n)
 	}
 }
 
-// textOf is the content of a call; a large one has a chunk.
-func textOf(n int, large bool) string {
+// contentForOp is the content of a call; a large one has a chunk.
+func contentForOp(n int, large bool) string {
 	text := fmt.Sprintf("<%d>", n)
 	if large {
 		text += strings.Repeat(".", 40_000)
@@ -228,53 +228,53 @@ func textOf(n int, large bool) string {
 	return text
 }
 
-func (w *world) put(ctx context.Context, b *raftnodetest.Box, name string, n int, large, audit bool) {
-	text, life := textOf(n, large), b.Life()
-	out, kept, err := b.Put(ctx, w.space, name, []byte(text))
-	if err != nil || b.Life() != life || life%2 == 0 {
+func (w *testEnv) putAndRecord(ctx context.Context, b *raftnodetest.Box, name string, n int, large, mustStayVisible bool) {
+	text, runID := contentForOp(n, large), b.Generation()
+	out, copies, err := b.Put(ctx, w.space, name, []byte(text))
+	if err != nil || b.Generation() != runID || runID%2 == 0 {
 		return // nobody was told anything
 	}
-	if out.Status != catalog.Done && out.Status != catalog.Beside {
+	if out.Status != catalog.Done && out.Status != catalog.ConflictCopy {
 		w.Errorf("put %s at %s: %v", name, b.Name, out.Status)
 		return
 	}
 	w.mu.Lock()
-	w.kept = append(w.kept, keptWrite{out.Version, b.Name, life, kept, text, audit, time.Now()})
+	w.ackedWrites = append(w.ackedWrites, ackedWrite{out.Version, b.Name, runID, copies, text, mustStayVisible, time.Now()})
 	w.mu.Unlock()
 }
 
-// audit looks for everything that this box accepted.
-func (w *world) audit(ctx context.Context, b *raftnodetest.Box) {
-	life := b.Life()
-	n, err := b.Running()
+// checkOwnWritesVisible looks for everything that this box accepted.
+func (w *testEnv) checkOwnWritesVisible(ctx context.Context, b *raftnodetest.Box) {
+	runID := b.Generation()
+	n, err := b.RunningNode()
 	if err != nil {
 		return
 	}
 	_, _, err = n.StateHash(w.space)
-	holds := err == nil
+	hasReplica := err == nil
 	w.mu.Lock()
 	var want []catalog.WriteID
-	for _, k := range w.kept {
+	for _, k := range w.ackedWrites {
 		// A box without a replica forgets, when it restarts, what it wrote at others:
 		// one of them that lags may answer while there is no leader.
-		if k.box == b.Name && k.audit && (holds || k.life == life) && k.life > w.lost[b.Name] {
+		if k.box == b.Name && k.mustStayVisible && (hasReplica || k.runID == runID) && k.runID > w.lastLossyRun[b.Name] {
 			want = append(want, k.id)
 		}
 	}
 	w.mu.Unlock()
-	for try := 0; ; try++ {
-		seen, err := w.versions(ctx, b)
-		if err != nil || b.Life() != life || life%2 == 0 {
+	for attempt := 0; ; attempt++ {
+		seen, err := w.visibleVersions(ctx, b)
+		if err != nil || b.Generation() != runID || runID%2 == 0 {
 			return
 		}
 		i := slices.IndexFunc(want, func(id catalog.WriteID) bool { return !seen[id] })
 		if i < 0 {
 			return
 		}
-		if w.withoutLogAt(ctx, b, n) { // it shows what its state has, until it has heard from the others
+		if w.isRecoveringLog(ctx, b, n) { // it shows what its state has, until it has heard from the others
 			return
 		}
-		if try == 5 { // moved between one look and the next, perhaps; not five times
+		if attempt == 5 { // moved between one look and the next, perhaps; not five times
 			w.Errorf("%s at %s: %s was accepted here and is not to be seen", time.Now().Format("15:04:05.000"), b.Name, want[i])
 			return
 		}
@@ -282,19 +282,19 @@ func (w *world) audit(ctx context.Context, b *raftnodetest.Box) {
 	}
 }
 
-// withoutLogAt reports whether a box has lost the log of the space, and has not caught up with the entry that gives it a new place.
-func (w *world) withoutLogAt(ctx context.Context, b *raftnodetest.Box, n *raftnode.Node) bool {
+// isRecoveringLog reports whether a box has lost the log of the space, and has not caught up with the entry that gives it a new place.
+func (w *testEnv) isRecoveringLog(ctx context.Context, b *raftnodetest.Box, n *raftnode.Node) bool {
 	st, err := n.Status(ctx)
-	renumbered := len(w.c.Said.Of(b.Name, "replica begins anew")) > 0
+	renumbered := len(w.c.Logs.Find(b.Name, "replica begins anew")) > 0
 	return err != nil || slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
-		formerly := slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Box == st.Box && m.Replica < sh.Replica })
-		return sh.Shard == w.space && (sh.Failed == raftnode.ErrLogLost.Error() || renumbered && formerly)
+		listsOldReplica := slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Box == st.Box && m.Replica < sh.Replica })
+		return sh.Shard == w.space && (sh.FailureReason == raftnode.ErrLogLost.Error() || renumbered && listsOldReplica)
 	})
 }
 
-// versions returns every version of every file that a box shows.
-func (w *world) versions(ctx context.Context, b *raftnodetest.Box) (map[catalog.WriteID]bool, error) {
-	n, err := b.Running()
+// visibleVersions returns every version of every file that a box shows.
+func (w *testEnv) visibleVersions(ctx context.Context, b *raftnodetest.Box) (map[catalog.WriteID]bool, error) {
+	n, err := b.RunningNode()
 	if err != nil {
 		return nil, err
 	}

@@ -17,189 +17,189 @@ import (
 // give each other up and come home, or burn and are followed by another, while more goes
 // wrong (see the table of faults). Then all heals, and the promises of the package are checked.
 func TestRandomTwoHouses(t *testing.T) {
-	eachSeedWithLaptops(t, runTwo)
+	forEachSeedWithSyncClients(t, runTwoHousesScenario)
 }
 
-func runTwo(t *testing.T, seed uint64) *world {
+func runTwoHousesScenario(t *testing.T, seed uint64) *testEnv {
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Minute)
 	defer cancel()
-	w := newWorld(t, ctx, seed, rand.NewPCG(seed, 7))
-	defer w.end()
+	w := newTestEnv(t, ctx, seed, rand.NewPCG(seed, 7))
+	defer w.tearDown()
 	for _, name := range []string{"a", "b"} {
-		if _, err := w.c.Add(w.ctx, name, name+" house"); err != nil {
+		if _, err := w.c.AddBox(w.ctx, name, name+" house"); err != nil {
 			t.Fatalf("add %s: %v", name, err)
 		}
 	}
-	waitVoters(t, ctx, w.c, ident.CircleShard, 2)
+	waitForVoterCount(t, ctx, w.c, ident.CircleShard, 2)
 	var err error
-	if w.space, err = w.c.All()[0].NewSpace(ctx, "files"); err != nil {
+	if w.space, err = w.c.AllBoxes()[0].CreateSpace(ctx, "files"); err != nil {
 		t.Fatal(err)
 	}
-	w.bothVote()
-	w.c.Mesh.SetLinks(transport.Link{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
-	w.comeIn(seed, 4, 20, 3*time.Minute)
-	w.people.Go(func() { w.visit(rand.New(rand.NewPCG(seed, 400))) })
+	w.waitUntilBothVote()
+	w.c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond, Jitter: 20 * time.Millisecond})
+	w.startWorkers(seed, 4, 20, 3*time.Minute)
+	w.workers.Go(func() { w.runSiteVisitor(rand.New(rand.NewPCG(seed, 400))) })
 	for range 3 + w.rng.IntN(3) {
 		for range w.rng.IntN(4) {
-			w.oneOf2(faultsTogether, w.anyOne(), w.anyOne())
+			w.injectRandomFault(faultsWhileConnected, w.randomBox(), w.randomBox())
 		}
 		w.healAll()
 		switch k := w.rng.IntN(10); {
 		case k == 0:
-			w.giveEachOtherUp()
+			w.runMutualTakeoverEpisode()
 		case k == 1:
-			w.retireOne()
+			w.runRetirementEpisode()
 		case k == 2:
-			w.togetherAgain()
-			w.drill(w.anyOne(), nil)
+			w.waitForBothHouses()
+			w.runDrill(w.randomBox(), nil)
 		case k == 3:
-			w.togetherAgain()
-			w.logFails(w.anyOne())
-			w.togetherAgain()
+			w.waitForBothHouses()
+			w.cutPowerAndLoseLog(w.randomBox())
+			w.waitForBothHouses()
 		case k == 4:
-			w.loseTheOnlyVoter()
-		case k == 5 && *liesFlag:
-			w.togetherAgain()
-			w.lies(w.anyOne())
-			w.togetherAgain()
+			w.runSoleVoterLossEpisode()
+		case k == 5 && *lyingDisksFlag:
+			w.waitForBothHouses()
+			w.dropSyncsThenCutPower(w.randomBox())
+			w.waitForBothHouses()
 		default:
-			w.loseEachOther()
+			w.runOutageEpisode()
 		}
 	}
 	w.healAll()
 	time.Sleep(5 * time.Second)
-	w.goHome()
-	w.check()
+	w.stopWorkers()
+	w.checkFinalInvariants()
 	return w
 }
 
-// loseEachOther is one episode, after which both houses are together again.
-func (w *world) loseEachOther() {
-	time.Sleep(w.upTo(5 * time.Second))
-	standing := w.standing()
+// runOutageEpisode is one episode, after which both houses are together again.
+func (w *testEnv) runOutageEpisode() {
+	time.Sleep(w.randomDuration(5 * time.Second))
+	remaining := w.remainingBoxes()
 	i := w.rng.IntN(2)
-	lost, left := standing[i], standing[1-i]
+	lost, survivor := remaining[i], remaining[1-i]
 	if w.rng.IntN(2) == 0 {
 		w.c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})
 	} else {
-		w.down(lost)
+		w.shutDownRandomly(lost)
 	}
-	time.Sleep(w.upTo(20 * time.Second))
+	time.Sleep(w.randomDuration(20 * time.Second))
 	for range w.rng.IntN(3) {
-		w.oneOf2(faultsApart, left, lost)
+		w.injectRandomFault(faultsWhilePartitioned, survivor, lost)
 	}
 	switch w.rng.IntN(4) {
 	case 0: // it was only the line, or the power
 		w.healAll()
-		time.Sleep(w.upTo(10 * time.Second))
+		time.Sleep(w.randomDuration(10 * time.Second))
 	case 1, 2:
-		w.giveUp(left, lost)
-		time.Sleep(w.upTo(10 * time.Second))
+		w.takeOverFrom(survivor, lost)
+		time.Sleep(w.randomDuration(10 * time.Second))
 		if w.rng.IntN(3) == 0 {
-			w.down(lost)
-			w.withoutLog(lost)
+			w.shutDownRandomly(lost)
+			w.deleteRaftLog(lost)
 		}
-		w.start(lost)
-		time.Sleep(w.upTo(5 * time.Second))
+		w.ensureRunning(lost)
+		time.Sleep(w.randomDuration(5 * time.Second))
 		w.healAll()
-		w.comeHome(lost)
+		w.rejoinCircle(lost)
 	case 3:
-		w.giveUp(left, lost)
-		w.burn(lost)
+		w.takeOverFrom(survivor, lost)
+		w.destroyBox(lost)
 		w.c.Mesh.Heal()
-		w.follow(lost)
+		w.replaceDestroyedBox(lost)
 	}
 }
 
-// loseTheOnlyVoter is an episode in which one house has a copy and no vote yet when the two lose each other, and
+// runSoleVoterLossEpisode is an episode in which one house has a copy and no vote yet when the two lose each other, and
 // gives the other up, which goes on deciding alone.
-func (w *world) loseTheOnlyVoter() {
-	w.togetherAgain()
-	standing := w.standing()
+func (w *testEnv) runSoleVoterLossEpisode() {
+	w.waitForBothHouses()
+	remaining := w.remainingBoxes()
 	i := w.rng.IntN(2)
-	voter, left := standing[i], standing[1-i]
+	voter, survivor := remaining[i], remaining[1-i]
 	var space circlestate.Space
-	if err := left.Node.Directory(func(v circlestate.View) error {
+	if err := survivor.Node.ViewCircleState(func(v circlestate.View) error {
 		space, _ = v.Space(w.space)
 		return nil
 	}); err != nil {
 		w.Fatal(err)
 	}
-	done := sync.OnceFunc(w.ownSettings())
+	done := sync.OnceFunc(w.lockSettings())
 	defer done()
-	refuse(w.T, w.ctx, left, space.Owner)
-	wantCopies(w.T, w.ctx, left, w.space, 1) // else the refused copy stays for its notice
-	until(w.T, w.ctx, "one house holds the space", func() bool {
-		ok, err := w.c.Holders(w.ctx, w.space, voter.Name)
+	setRefusedAccounts(w.T, w.ctx, survivor, space.Owner)
+	setCopyCount(w.T, w.ctx, survivor, w.space, 1) // else the refused copy stays for its notice
+	waitUntil(w.T, w.ctx, "one house holds the space", func() bool {
+		ok, err := w.c.HasHolders(w.ctx, w.space, voter.Name)
 		return ok && err == nil
 	})
-	refuse(w.T, w.ctx, left)
-	wantCopies(w.T, w.ctx, left, w.space, space.Copies)
+	setRefusedAccounts(w.T, w.ctx, survivor)
+	setCopyCount(w.T, w.ctx, survivor, w.space, space.Copies)
 	done()
-	until(w.T, w.ctx, left.Name+" has a copy", func() bool {
-		index, _, err := left.Node.StateHash(w.space)
+	waitUntil(w.T, w.ctx, survivor.Name+" has a copy", func() bool {
+		index, _, err := survivor.Node.StateHash(w.space)
 		return err == nil && index > 0
 	})
-	time.Sleep(w.upTo(time.Second))
-	w.inTwo(true)
+	time.Sleep(w.randomDuration(time.Second))
+	w.setSplitBrain(true)
 	w.c.Mesh.Partition([]ident.BoxID{voter.Key.BoxID()})
 	time.Sleep(45 * time.Second) // whoever is in the middle of something gives up
-	w.giveUp(left, voter)
-	time.Sleep(w.upTo(10 * time.Second))
+	w.takeOverFrom(survivor, voter)
+	time.Sleep(w.randomDuration(10 * time.Second))
 	if w.rng.IntN(2) == 0 { // it alone has what it decided: its state has all of that after a planned stop
 		voter.Stop()
-		w.withoutLog(voter)
+		w.deleteRaftLog(voter)
 	}
 	w.healAll()
-	w.comeHome(voter)
-	until(w.T, w.ctx, "what it decided alone is home", func() bool { return len(branchesAt(w.T, voter)) == 0 })
-	w.inTwo(false)
+	w.rejoinCircle(voter)
+	waitUntil(w.T, w.ctx, "what it decided alone is home", func() bool { return len(branchFilesAt(w.T, voter)) == 0 })
+	w.setSplitBrain(false)
 }
 
-// withoutLog has a box that is down lose its log. Nothing that anybody was told is excused.
-func (w *world) withoutLog(b *raftnodetest.Box) {
-	if err := b.LoseLog(); err != nil {
+// deleteRaftLog has a box that is down lose its log. Nothing that anybody was told is excused.
+func (w *testEnv) deleteRaftLog(b *raftnodetest.Box) {
+	if err := b.DeleteLog(); err != nil {
 		w.Error(err)
 	}
 }
 
-// retireOne has one of two houses leave by its own word: the other decides alone, and nothing
+// runRetirementEpisode has one of two houses leave by its own word: the other decides alone, and nothing
 // is lost. Another house follows.
-func (w *world) retireOne() {
-	w.togetherAgain()
-	standing := w.standing()
+func (w *testEnv) runRetirementEpisode() {
+	w.waitForBothHouses()
+	remaining := w.remainingBoxes()
 	i := w.rng.IntN(2)
-	old, left := standing[i], standing[1-i]
-	w.leave(old)
-	until(w.T, w.ctx, left.Name+" decides alone", func() bool {
-		return shardAt(w.T, w.ctx, left, w.space).Leads && shardAt(w.T, w.ctx, left, ident.CircleShard).Leads
+	old, survivor := remaining[i], remaining[1-i]
+	w.retireAndWipe(old)
+	waitUntil(w.T, w.ctx, survivor.Name+" decides alone", func() bool {
+		return shardStatusAt(w.T, w.ctx, survivor, w.space).IsLeader && shardStatusAt(w.T, w.ctx, survivor, ident.CircleShard).IsLeader
 	})
-	time.Sleep(w.upTo(10 * time.Second))
-	w.follow(old)
+	time.Sleep(w.randomDuration(10 * time.Second))
+	w.replaceDestroyedBox(old)
 }
 
-// giveEachOtherUp is an episode in which both go on alone, until one is to go on for both.
-func (w *world) giveEachOtherUp() {
-	time.Sleep(w.upTo(5 * time.Second))
-	standing := w.standing()
+// runMutualTakeoverEpisode is an episode in which both go on alone, until one is to go on for both.
+func (w *testEnv) runMutualTakeoverEpisode() {
+	time.Sleep(w.randomDuration(5 * time.Second))
+	remaining := w.remainingBoxes()
 	i := w.rng.IntN(2)
-	left, lost := standing[1-i], standing[i]
+	survivor, lost := remaining[1-i], remaining[i]
 	w.c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})
-	w.inTwo(true)
+	w.setSplitBrain(true)
 	time.Sleep(45 * time.Second) // whoever is in the middle of something gives up
-	w.giveUp(left, lost)
-	time.Sleep(w.upTo(10 * time.Second))
-	w.giveUp(lost, left)
-	time.Sleep(w.upTo(20 * time.Second))
+	w.takeOverFrom(survivor, lost)
+	time.Sleep(w.randomDuration(10 * time.Second))
+	w.takeOverFrom(lost, survivor)
+	time.Sleep(w.randomDuration(20 * time.Second))
 	if w.rng.IntN(3) == 0 {
 		lost.Crash()
-		time.Sleep(w.upTo(3 * time.Second))
-		w.start(lost)
+		time.Sleep(w.randomDuration(3 * time.Second))
+		w.ensureRunning(lost)
 	}
 	w.c.Mesh.Heal()
-	time.Sleep(w.upTo(5 * time.Second))
-	until(w.T, w.ctx, lost.Name+" gives way", func() bool {
-		w.start(lost)
+	time.Sleep(w.randomDuration(5 * time.Second))
+	waitUntil(w.T, w.ctx, lost.Name+" gives way", func() bool {
+		w.ensureRunning(lost)
 		ctx, cancel := context.WithTimeout(w.ctx, 20*time.Second)
 		defer cancel()
 		err := w.c.MergeInto(ctx, lost.Name)
@@ -210,72 +210,74 @@ func (w *world) giveEachOtherUp() {
 	})
 	if w.rng.IntN(3) == 0 { // the line goes again, or the power
 		w.c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})
-		time.Sleep(w.upTo(3 * time.Second))
+		time.Sleep(w.randomDuration(3 * time.Second))
 		lost.Crash()
-		time.Sleep(w.upTo(3 * time.Second))
+		time.Sleep(w.randomDuration(3 * time.Second))
 		w.c.Mesh.Heal()
-		w.start(lost)
+		w.ensureRunning(lost)
 	}
-	w.togetherAgain()
-	until(w.T, w.ctx, "the branch is home", func() bool { return len(branchesAt(w.T, lost)) == 0 })
-	w.inTwo(false)
+	w.waitForBothHouses()
+	waitUntil(w.T, w.ctx, "the branch is home", func() bool { return len(branchFilesAt(w.T, lost)) == 0 })
+	w.setSplitBrain(false)
 }
 
-func (w *world) inTwo(apart bool) {
+func (w *testEnv) setSplitBrain(active bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.apart = apart; !apart {
-		w.forks++
+	if w.splitBrain = active; !active {
+		w.splitCount++
 	}
 }
 
-func (w *world) upTo(d time.Duration) time.Duration { return time.Duration(w.rng.Int64N(int64(d))) }
-
-// giveUp has the keeper of one box go on without the other.
-func (w *world) giveUp(left, lost *raftnodetest.Box) {
-	until(w.T, w.ctx, left.Name+" gives "+lost.Name+" up", func() bool {
-		w.start(left)
-		return left.TakeOver(w.ctx, lost.Key.BoxID()) == nil
-	})
-	until(w.T, w.ctx, left.Name+" decides alone", func() bool { return shardAt(w.T, w.ctx, left, w.space).Leads })
+func (w *testEnv) randomDuration(d time.Duration) time.Duration {
+	return time.Duration(w.rng.Int64N(int64(d)))
 }
 
-func (w *world) comeHome(lost *raftnodetest.Box) {
-	until(w.T, w.ctx, lost.Name+" comes home", func() bool {
+// takeOverFrom has the keeper of one box go on without the other.
+func (w *testEnv) takeOverFrom(survivor, lost *raftnodetest.Box) {
+	waitUntil(w.T, w.ctx, survivor.Name+" gives "+lost.Name+" up", func() bool {
+		w.ensureRunning(survivor)
+		return survivor.TakeOver(w.ctx, lost.Key.BoxID()) == nil
+	})
+	waitUntil(w.T, w.ctx, survivor.Name+" decides alone", func() bool { return shardStatusAt(w.T, w.ctx, survivor, w.space).IsLeader })
+}
+
+func (w *testEnv) rejoinCircle(lost *raftnodetest.Box) {
+	waitUntil(w.T, w.ctx, lost.Name+" comes home", func() bool {
 		ctx, cancel := context.WithTimeout(w.ctx, 20*time.Second)
 		defer cancel()
-		err := w.c.Home(ctx, lost.Name)
+		err := w.c.Rejoin(ctx, lost.Name)
 		if err != nil {
 			w.Logf("home: %v", err)
 		}
 		return err == nil
 	})
 	if w.rng.IntN(3) == 0 { // the power goes, too
-		time.Sleep(w.upTo(3 * time.Second))
-		w.down(lost)
-		time.Sleep(w.upTo(3 * time.Second))
-		w.start(lost)
+		time.Sleep(w.randomDuration(3 * time.Second))
+		w.shutDownRandomly(lost)
+		time.Sleep(w.randomDuration(3 * time.Second))
+		w.ensureRunning(lost)
 	}
-	w.togetherAgain()
+	w.waitForBothHouses()
 }
 
-// follow has a fresh box take the place of one that burnt.
-func (w *world) follow(burnt *raftnodetest.Box) {
-	if _, err := w.c.Add(w.ctx, "after-"+burnt.Name, "new house of "+burnt.Name); err != nil {
+// replaceDestroyedBox has a fresh box take the place of one that burnt.
+func (w *testEnv) replaceDestroyedBox(burnt *raftnodetest.Box) {
+	if _, err := w.c.AddBox(w.ctx, "after-"+burnt.Name, "new house of "+burnt.Name); err != nil {
 		w.Fatalf("add the box after the fire: %v", err)
 	}
-	w.togetherAgain()
+	w.waitForBothHouses()
 }
 
-// bothVote waits until both houses that stand vote. Whoever alone votes decides alone, and a
+// waitUntilBothVote waits until both houses that stand vote. Whoever alone votes decides alone, and a
 // person who gives him up at that moment has two branches: that is another story.
-func (w *world) bothVote() {
-	waitAllVote(w.T, w.ctx, w.standing(), ident.CircleShard)
-	waitAllVote(w.T, w.ctx, w.standing(), w.space)
+func (w *testEnv) waitUntilBothVote() {
+	waitUntilAllVote(w.T, w.ctx, w.remainingBoxes(), ident.CircleShard)
+	waitUntilAllVote(w.T, w.ctx, w.remainingBoxes(), w.space)
 }
 
-func (w *world) togetherAgain() {
-	w.bothVote()
-	wait(w.T, w.ctx, "complete together", func() (bool, error) { return w.c.Complete(w.ctx, w.space) })
-	w.holds()
+func (w *testEnv) waitForBothHouses() {
+	w.waitUntilBothVote()
+	waitUntilOK(w.T, w.ctx, "complete together", func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, w.space) })
+	w.checkInvariants()
 }

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// steps lists all that can be reached from the zero value, which the pictures call first.
-func steps[S interface {
+// reachableTransitions lists all that can be reached from the zero value, which the pictures call first.
+func reachableTransitions[S interface {
 	~string
 	Next() []S
 }](first S) (all []string) {
@@ -25,12 +25,12 @@ func steps[S interface {
 	return all
 }
 
-func TestThePicturesHaveEveryStep(t *testing.T) {
-	words, err := os.ReadFile("WORDS.md")
+func TestStateDiagrams_MatchTransitions(t *testing.T) {
+	doc, err := os.ReadFile("WORDS.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, want := regexp.MustCompile(`\w+ --> \w+`).FindAllString(string(words), -1), append(steps[phase]("opened"), steps[standing]("placed")...)
+	got, want := regexp.MustCompile(`\w+ --> \w+`).FindAllString(string(doc), -1), append(reachableTransitions[replicaPhase]("opened"), reachableTransitions[membershipStatus]("placed")...)
 	slices.Sort(got)
 	slices.Sort(want)
 	if !slices.Equal(got, want) {

@@ -24,26 +24,26 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-func TestMembersChangedBeforeASnapshotAreNotAppliedAfterIt(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		g := n.shard(7)
-		n.do(func() { // raft has taken a snapshot's membership; an older change comes from the applier
-			move(&g.intake, installing)
-			g.applied([]*pb.ConfChangeV2{{}}, 2, nil) // leaves a joint membership, which there is none
-			move(&g.intake, noSnapshot)
+func TestSnapshot_IgnoresOlderConfChange(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		g := n.createLeaderShard(7)
+		n.runOnLoopAndWait(func() { // raft has taken a snapshot's membership; an older change comes from the applier
+			transition(&g.snapshotPhase, snapshotInstalling)
+			g.onApplied([]*pb.ConfChangeV2{{}}, 2, nil) // leaves a joint membership, which there is none
+			transition(&g.snapshotPhase, snapshotNone)
 		})
 	})
 }
 
-func TestAnEmptyStateDoesNotGoOnWithALogThatBeginsLater(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		n.worn(7)
-		path := n.folder.Replica(7, 1).Path
-		if err := n.end(); err != nil {
+func TestRestart_RejectsEmptyStateWithCompactedLog(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createCompactedShard(7)
+		path := n.replicaDir.Replica(7, 1).Path
+		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
 		// What a power cut leaves after a damaged state was set aside and before another came.
-		if err := n.folder.Replica(7, 1).Remove(); err != nil {
+		if err := n.replicaDir.Replica(7, 1).RemoveFiles(); err != nil {
 			t.Fatal(err)
 		}
 		s, err := kv.Open(path)
@@ -54,46 +54,46 @@ func TestAnEmptyStateDoesNotGoOnWithALogThatBeginsLater(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			n.start()
-			if err := n.replicas.get(7).failure(); !errors.Is(err, ErrStateDamaged) {
+			n.startNode()
+			if err := n.replicas.get(7).failure(); !errors.Is(err, ErrStateCorrupt) {
 				t.Errorf("the replica: got %v, want ErrStateDamaged", err)
 			}
-			n.do(func() {
+			n.runOnLoopAndWait(func() {
 				if n.loop.groups[7] != nil {
 					t.Error("raft runs on a state that lacks what the log forgot")
 				}
 			})
-			if err := n.end(); err != nil {
+			if err := n.stopNode(); err != nil {
 				t.Fatal(err)
 			}
 		}
-		n.start()
+		n.startNode()
 	})
 }
 
-func TestAReplicaWithoutItsLogAndStateNeverVotesAgain(t *testing.T) {
-	for name, lose := range map[string]func(n *lone) error{
-		"both, by hand": func(n *lone) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.folder.Replica(7, 1).Remove())
+func TestRestart_ReplicaWithoutLogAndStateNeverVotes(t *testing.T) {
+	for name, lose := range map[string]func(n *singleNodeFixture) error{
+		"both, by hand": func(n *singleNodeFixture) error {
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.replicaDir.Replica(7, 1).RemoveFiles())
 		},
-		"state, then log": func(n *lone) error {
-			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.folder.Replica(7, 1).Remove(), os.WriteFile(n.folder.Replica(7, 1).Path, []byte("not a state"), 0o600))
+		"state, then log": func(n *singleNodeFixture) error {
+			return errors.Join(os.RemoveAll(filepath.Join(n.dir, "raftlog")), n.replicaDir.Replica(7, 1).RemoveFiles(), os.WriteFile(n.replicaDir.Replica(7, 1).Path, []byte("not a state"), 0o600))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			alone(t, func(t *testing.T, n *lone) {
-				n.worn(7)
-				if err := n.end(); err != nil {
+			withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+				n.createCompactedShard(7)
+				if err := n.stopNode(); err != nil {
 					t.Fatal(err)
 				}
 				if err := lose(n); err != nil {
 					t.Fatal(err)
 				}
 				for range 2 {
-					n.start()
-					n.do(func() { // what the placement asks for at every start
+					n.startNode()
+					n.runOnLoopAndWait(func() { // what the placement asks for at every start
 						if n.replicas.get(7) == nil {
-							if err := n.lifecycle.create(7, 1, confstate.First(nil, 1)); err != nil {
+							if err := n.lifecycle.create(7, 1, confstate.InitialMembership(nil, 1)); err != nil {
 								t.Error(err)
 							}
 						}
@@ -104,46 +104,46 @@ func TestAReplicaWithoutItsLogAndStateNeverVotesAgain(t *testing.T) {
 					if err := n.replicas.get(7).failure(); !errors.Is(err, ErrLogLost) {
 						t.Errorf("the replica: got %v, want ErrLogLost", err)
 					}
-					if err := n.end(); err != nil {
+					if err := n.stopNode(); err != nil {
 						t.Fatal(err)
 					}
 				}
-				n.start()
+				n.startNode()
 			})
 		})
 	}
 }
 
-func TestALostStateDoesNotCostTheVotes(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		n.worn(7)
-		if err := n.end(); err != nil {
+func TestRestart_LostStateKeepsRaftLog(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createCompactedShard(7)
+		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.folder.Replica(7, 1).Remove(); err != nil {
+		if err := n.replicaDir.Replica(7, 1).RemoveFiles(); err != nil {
 			t.Fatal(err)
 		}
-		n.start()
-		n.do(func() {
+		n.startNode()
+		n.runOnLoopAndWait(func() {
 			if err := n.lifecycle.create(7, 1, nil); err != nil {
 				t.Error(err)
 			}
 		})
-		if err := n.replicas.get(7).failure(); !errors.Is(err, ErrStateDamaged) {
+		if err := n.replicas.get(7).failure(); !errors.Is(err, ErrStateCorrupt) {
 			t.Errorf("the replica: got %v, want ErrStateDamaged", err)
 		}
-		if last, _ := n.log.Shard(7).LastIndex(); last < 20 {
+		if last, _ := n.testRaftLog.ShardStorage(7).LastIndex(); last < 20 {
 			t.Errorf("the log ends at %d: it was forgotten", last)
 		}
 	})
 }
 
-func TestASnapshotsResetOverALongerLogGoesOnAfterAPowerCut(t *testing.T) {
-	alone(t, func(t *testing.T, n *lone) {
-		n.worn(7)
+func TestRestart_FinishesSnapshotResetOfLongerLog(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createCompactedShard(7)
 		rep := n.replicas.get(7)
 		index, _ := rep.State.Applied()
-		if err := n.end(); err != nil {
+		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
 		// The state of a snapshot is in place, the log still has entries of an
@@ -152,7 +152,7 @@ func TestASnapshotsResetOverALongerLogGoesOnAfterAPowerCut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(atomicfile.Replace(rep.Path+statedir.DotReset, binary.BigEndian.AppendUint64(nil, index+1)), s.Apply(index+1, 500, func(kv.Writer) error { return nil }), s.Close()); err != nil {
+		if err := errors.Join(atomicfile.Replace(rep.Path+statedir.SuffixLogReset, binary.BigEndian.AppendUint64(nil, index+1)), s.Apply(index+1, 500, func(kv.Writer) error { return nil }), s.Close()); err != nil {
 			t.Fatal(err)
 		}
 		log, err := raftlog.Open(raftlog.Config{Dir: filepath.Join(n.dir, "raftlog"), SegmentBytes: 64 << 10})
@@ -169,31 +169,31 @@ func TestASnapshotsResetOverALongerLogGoesOnAfterAPowerCut(t *testing.T) {
 		if err := log.Run(ctx); err != nil {
 			t.Fatal(err)
 		}
-		n.start()
+		n.startNode()
 		if err := n.replicas.get(7).failure(); err != nil {
 			t.Fatal(err)
 		}
-		if term, err := n.log.Shard(7).Term(index + 1); err != nil || term != 500 {
+		if term, err := n.testRaftLog.ShardStorage(7).Term(index + 1); err != nil || term != 500 {
 			t.Errorf("term of the snapshot's entry in the log: got %d, %v; want 500", term, err)
 		}
 	})
 }
 
-func TestAChangeOfMembersIsDurableBeforeItIsInForce(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
-		g := n.shard(7, other)
+func TestConfChange_IsDurableBeforeTakingEffect(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		g := n.createLeaderShard(7, other)
 		var before uint64
-		n.do(func() {
-			before = g.rep.Applied()
-			g.change(nil, change(pb.ConfChangeRemoveNode, 2))
+		n.runOnLoopAndWait(func() {
+			before = g.rep.AppliedIndex()
+			g.proposeConfChange(nil, newConfChange(pb.ConfChangeRemoveNode, 2))
 		})
 		late := time.After(2 * time.Second) // sooner than a flush that comes anyway
 		for {
 			done, change := false, g.rep.changes()
-			n.do(func() {
-				if done = !g.mem.Has(2); done && g.rep.State.Durable() <= before {
-					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.rep.State.Durable(), g.rep.Applied())
+			n.runOnLoopAndWait(func() {
+				if done = !g.membership.HasReplica(2); done && g.rep.State.DurableIndex() <= before {
+					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.rep.State.DurableIndex(), g.rep.AppliedIndex())
 				}
 			})
 			if done {
@@ -208,30 +208,30 @@ func TestAChangeOfMembersIsDurableBeforeItIsInForce(t *testing.T) {
 	})
 }
 
-func TestAReplicaBegunAnewReadsTheLogToItsEnd(t *testing.T) {
-	other := boxNamed(t, "other").BoxID()
-	alone(t, func(t *testing.T, n *lone) {
-		n.following(7, other)
+func TestReopen_WaitsForPendingLogWrites(t *testing.T) {
+	other := keyFromName(t, "other").BoxID()
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		n.createLearnerShard(7, other)
 		time.Sleep(time.Second)
 		slow := make(chan struct{})
-		n.log.Submit(raftlog.Write{Shard: 99, Done: func(error) { <-slow }}) // a slow disk
-		n.do(func() {
+		n.testRaftLog.Submit(raftlog.Write{Shard: 99, Done: func(error) { <-slow }}) // a slow disk
+		n.runOnLoopAndWait(func() {
 			rep := n.replicas.get(7)
-			n.log.Submit(raftlog.Write{Shard: 7, HardState: &pb.HardState{Term: proto.Uint64(9), Vote: proto.Uint64(2), Commit: proto.Uint64(1)}})
+			n.testRaftLog.Submit(raftlog.Write{Shard: 7, HardState: &pb.HardState{Term: proto.Uint64(9), Vote: proto.Uint64(2), Commit: proto.Uint64(1)}})
 			n.lifecycle.reopen(rep)
 		})
 		synctest.Wait()
 		close(slow)
 		synctest.Wait()
-		n.do(func() {
-			if g := n.loop.groups[7]; g == nil || g.rn.BasicStatus().GetTerm() < 9 || g.rn.BasicStatus().GetVote() != 2 {
+		n.runOnLoopAndWait(func() {
+			if g := n.loop.groups[7]; g == nil || g.rawNode.BasicStatus().GetTerm() < 9 || g.rawNode.BasicStatus().GetVote() != 2 {
 				t.Errorf("raft has forgotten a vote that the log has: %+v", g)
 			}
 		})
 	})
 }
 
-func TestAWriteBeforeRunIsTakenUp(t *testing.T) {
+func TestWrite_BeforeRunIsAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, err := raftlog.Open(raftlog.Config{Dir: filepath.Join(t.TempDir(), "raftlog"), SegmentBytes: 64 << 10})
 		if err != nil {
@@ -241,27 +241,27 @@ func TestAWriteBeforeRunIsTakenUp(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		mesh := transport.NewMesh(1)
-		box := boxNamed(t, "here").BoxID()
-		n, err := Open(Config{Box: box, Dir: t.TempDir(), Log: log, Chunks: chunks, Net: mesh.Join(box), Logger: slog.New(slog.DiscardHandler)})
+		mesh := transport.NewMemNetwork(1)
+		box := keyFromName(t, "here").BoxID()
+		n, err := Open(Config{Box: box, Dir: t.TempDir(), RaftLog: log, Chunks: chunks, Net: mesh.Join(box), Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
 		answered := make(chan int, 1)
 		go func() { // a door that opens first
-			_, kept, err := n.spaces.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "early"}, 0)
+			_, copies, err := n.spaces.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "early"}, 0)
 			if err != nil {
 				t.Error(err)
 			}
-			answered <- kept
+			answered <- copies
 		}()
 		synctest.Wait()
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 2)
 		go func() { ended <- log.Run(ctx) }()
 		go func() { ended <- n.Run(ctx) }()
-		if kept := <-answered; kept != 1 {
-			t.Errorf("kept in %d houses", kept)
+		if copies := <-answered; copies != 1 {
+			t.Errorf("kept in %d houses", copies)
 		}
 		cancel()
 		if err := errors.Join(<-ended, <-ended, chunks.Close()); err != nil {

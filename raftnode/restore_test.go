@@ -15,115 +15,118 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// spoilBoth changes so many bytes of a text in the space's state and in its second copy.
-func (r *rotting) spoilBoth(text []byte, n int) {
+// corruptStateAndBackup changes so many bytes of a text in the space's state and in its second copy.
+func (r *corruptionFixture) corruptStateAndBackup(text []byte, n int) {
 	r.Helper()
-	r.spoil(r.state(r.space), text, n)
-	r.spoil(r.state(r.space)+statedir.DotSecond, text, n)
+	r.corruptText(r.statePath(r.space), text, n)
+	r.corruptText(r.statePath(r.space)+statedir.SuffixStateBackup, text, n)
 }
 
-// block keeps a file from being made, as a full disk does.
-func (r *rotting) block(path string) (free func()) {
-	r.must(os.MkdirAll(filepath.Join(path+statedir.DotNew, "in the way"), 0o700))
-	return func() { r.must(os.RemoveAll(path + statedir.DotNew)) }
+// blockFileCreation keeps a file from being made, as a full disk does.
+func (r *corruptionFixture) blockFileCreation(path string) (unblock func()) {
+	r.must(os.MkdirAll(filepath.Join(path+statedir.SuffixNew, "in the way"), 0o700))
+	return func() { r.must(os.RemoveAll(path + statedir.SuffixNew)) }
 }
 
-func TestTheNameOfTheStateDirectoryIsNoPattern(t *testing.T) {
-	cfg := cutSoon
+func TestRestore_DirectoryNameWithGlobCharacters(t *testing.T) {
+	cfg := shortLogConfig
 	cfg.Dir = filepath.Join(t.TempDir(), "disk [2]")
-	inRotting(t, cfg, 1, func(r *rotting) {
-		r.cutForGood()
-		want := r.hashes()
-		r.a.Stop()
-		r.spoil(r.state(r.space), note(3), 1)
-		r.must(errors.Join(os.Remove(r.state(r.space)+statedir.DotSecond), r.a.Start()))
-		r.wantWhole(want)
+	withCorruptionFixture(t, cfg, 1, func(r *corruptionFixture) {
+		r.compactLogOnDisk()
+		want := r.stateHashes()
+		r.box.Stop()
+		r.corruptText(r.statePath(r.space), noteContent(3), 1)
+		r.must(errors.Join(os.Remove(r.statePath(r.space)+statedir.SuffixStateBackup), r.box.Start()))
+		r.checkFullyRepaired(want)
 	})
 }
 
 // The power goes when the state is set aside. Only that file knows how much the log has forgotten.
-func TestARestoreThatBeginsAgainKnowsWhereTheStateWas(t *testing.T) {
-	inRotting(t, cutSoon, 1, func(r *rotting) {
-		r.a.Stop()
-		putBack, err := r.a.CopyCard()
-		r.must(errors.Join(err, r.a.Start()))
-		r.work(2)
-		r.a.Stop()
-		path := r.state(r.space)
-		r.spoil(path, note(3), 1)
-		newest := r.read(path)
-		r.must(errors.Join(putBack(), os.Remove(path), os.WriteFile(statedir.AsideName(path, time.Now()), newest, 0o600), r.a.Start()))
-		r.wantServed()
+func TestRestore_ResumesFromQuarantinedState(t *testing.T) {
+	withCorruptionFixture(t, shortLogConfig, 1, func(r *corruptionFixture) {
+		r.box.Stop()
+		restoreDisk, err := r.box.SnapshotDisk()
+		r.must(errors.Join(err, r.box.Start()))
+		r.changeBothStates(2)
+		r.box.Stop()
+		path := r.statePath(r.space)
+		r.corruptText(path, noteContent(3), 1)
+		newest := r.readFile(path)
+		r.must(errors.Join(restoreDisk(), os.Remove(path), os.WriteFile(statedir.QuarantinePath(path, time.Now()), newest, 0o600), r.box.Start()))
+		r.checkServesAllFiles()
 	})
 }
 
-func TestHealingGoesOnWhenTheDiskTakesFilesAgain(t *testing.T) {
-	for _, blocked := range []string{"", statedir.DotReset} {
+func TestRestore_ResumesWhenDiskIsWritable(t *testing.T) {
+	for _, blocked := range []string{"", statedir.SuffixLogReset} {
 		t.Run("state"+blocked, func(t *testing.T) {
-			inRotting(t, cutSoon, 2, func(r *rotting) {
-				r.cutForGood()
-				free := r.block(r.state(r.space) + blocked)
-				r.spoilBoth(note(3), 5)
-				r.scrub()
+			withCorruptionFixture(t, shortLogConfig, 2, func(r *corruptionFixture) {
+				r.compactLogOnDisk()
+				unblock := r.blockFileCreation(r.statePath(r.space) + blocked)
+				r.corruptStateAndBackup(noteContent(3), 5)
+				r.runScrub()
 				time.Sleep(10 * time.Second)
-				free()
-				r.friendsCome()
-				r.wantWhole(r.hashes())
+				unblock()
+				r.reconnectAndCheck()
+				r.checkFullyRepaired(r.stateHashes())
 			})
 		})
 	}
 }
 
-func TestOtherShardsGoOnWhileOneIsRestored(t *testing.T) {
-	cfg := cutSoon
+func TestRestore_DoesNotBlockOtherShards(t *testing.T) {
+	cfg := shortLogConfig
 	cfg.Logger = slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Value.String() == "state file damaged" {
 			time.Sleep(time.Minute) // a large state on a slow card
 		}
 		return a
 	}}))
-	inRotting(t, cfg, 1, func(r *rotting) {
-		r.spoil(r.state(r.space), note(3), 5)
-		go r.a.Get(r.ctx, r.space, "n3")
+	withCorruptionFixture(t, cfg, 1, func(r *corruptionFixture) {
+		r.corruptText(r.statePath(r.space), noteContent(3), 5)
+		go r.box.Get(r.ctx, r.space, "n3")
 		time.Sleep(time.Second)
 		soon, end := context.WithTimeout(r.ctx, 5*time.Second)
 		defer end()
-		_, err := r.a.Node.Command(soon, circlestate.Command{Diary: &circlestate.Entry{What: "worked"}})
+		_, err := r.box.Node.ProposeCommand(soon, circlestate.Command{LogEvent: &circlestate.Event{Type: "worked"}})
 		time.Sleep(time.Minute)
 		r.must(err)
-		r.wantWhole(r.hashes())
+		r.checkFullyRepaired(r.stateHashes())
 	})
 }
 
-func TestHousesThatAllHaveLossesPoolWhatIsLeft(t *testing.T) {
+func TestRestore_CombinesSalvagedStatesOfAllHouses(t *testing.T) {
 	for name, tc := range map[string]struct {
-		atB  func(b *rotting)
+		atB  func(b *corruptionFixture)
 		lost []string
 	}{
-		"another record":  {atB: func(b *rotting) { b.spoilBoth(note(4), 5) }},
-		"the same record": {func(b *rotting) { b.spoilBoth(note(3), 5); b.spoilBoth(note(4), 5) }, []string{"n3"}},
-		"the log":         {atB: func(b *rotting) { b.must(b.a.LoseLog()) }},
+		"another record": {atB: func(b *corruptionFixture) { b.corruptStateAndBackup(noteContent(4), 5) }},
+		"the same record": {func(b *corruptionFixture) {
+			b.corruptStateAndBackup(noteContent(3), 5)
+			b.corruptStateAndBackup(noteContent(4), 5)
+		}, []string{"n3"}},
+		"the log": {atB: func(b *corruptionFixture) { b.must(b.box.DeleteLog()) }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inRotting(t, cutSoon, 2, func(r *rotting) {
-				r.must(r.c.Rise(r.ctx, 2))
-				r.cutForGood()
+			withCorruptionFixture(t, shortLogConfig, 2, func(r *corruptionFixture) {
+				r.must(r.circle.RaiseLevel(r.ctx, 2))
+				r.compactLogOnDisk()
 				b := *r
-				b.a = r.c.Box("b")
-				r.a.Stop()
-				b.a.Stop()
-				r.spoilBoth(note(3), 5)
+				b.box = r.circle.Box("b")
+				r.box.Stop()
+				b.box.Stop()
+				r.corruptStateAndBackup(noteContent(3), 5)
 				tc.atB(&b)
-				r.must(errors.Join(r.a.Start(), b.a.Start()))
-				r.putNote()
+				r.must(errors.Join(r.box.Start(), b.box.Start()))
+				r.putNextNote()
 				for _, name := range tc.lost {
-					delete(r.files, name)
+					delete(r.wantFiles, name)
 				}
-				r.friendsCome()
-				r.wantServed()
+				r.reconnectAndCheck()
+				r.checkServesAllFiles()
 				var named []string
-				for _, d := range append(r.a.Node.Damaged(), b.a.Node.Damaged()...) {
-					named = append(named, d.Lost...)
+				for _, d := range append(r.box.Node.QuarantinedJournals(), b.box.Node.QuarantinedJournals()...) {
+					named = append(named, d.LostNames...)
 				}
 				if !slices.Equal(named, tc.lost) {
 					r.Errorf("named as lost: %q, want %q", named, tc.lost)

@@ -11,24 +11,24 @@ import (
 )
 
 var (
-	seedFlag  = flag.Uint64("seed", 0, "the first seed of each random story; without -seeds, the only one")
-	seedsFlag = flag.Uint64("seeds", 0, "how many seeds each random story runs")
-	liesFlag  = flag.Bool("lies", false, "let disks lose flushed writes in the random stories")
+	seedFlag       = flag.Uint64("seed", 0, "the first seed of each random story; without -seeds, the only one")
+	seedsFlag      = flag.Uint64("seeds", 0, "how many seeds each random story runs")
+	lyingDisksFlag = flag.Bool("lies", false, "let disks lose flushed writes in the random stories")
 )
 
-// defaultSeeds is how many seeds of each story a plain "go test" runs.
-const defaultSeeds = 2
+// defaultSeedCount is how many seeds of each story a plain "go test" runs.
+const defaultSeedCount = 2
 
-// eachSeed runs a random story as one subtest per seed. Unless flags say otherwise, "make seeds"
-// runs the given number of seeds, and "go test" runs [defaultSeeds].
-func eachSeed(t *testing.T, count uint64, story func(*testing.T, uint64)) {
+// forEachSeed runs a random story as one subtest per seed. Unless flags say otherwise, "make seeds"
+// runs the given number of seeds, and "go test" runs [defaultSeedCount].
+func forEachSeed(t *testing.T, count uint64, scenario func(*testing.T, uint64)) {
 	switch {
 	case *seedsFlag > 0:
 		count = *seedsFlag
 	case *seedFlag > 0:
 		count = 1
-	case !seeded.Exact:
-		count = defaultSeeds
+	case !seeded.Deterministic:
+		count = defaultSeedCount
 	}
 	first := cmp.Or(*seedFlag, 1)
 	for seed := first; seed < first+count; seed++ {
@@ -38,20 +38,20 @@ func eachSeed(t *testing.T, count uint64, story func(*testing.T, uint64)) {
 					t.Log(repeatCommand(t.Name(), seed))
 				}
 			}()
-			seeded.Run(t, seed, func(t *testing.T) { story(t, seed) })
+			seeded.Run(t, seed, func(t *testing.T) { scenario(t, seed) })
 		})
 	}
 }
 
 // repeatCommand says how to get a failed run again.
 func repeatCommand(test string, seed uint64) string {
-	story, _, _ := strings.Cut(test, "/")
+	scenario, _, _ := strings.Cut(test, "/")
 	var variable, option string
-	if *liesFlag {
+	if *lyingDisksFlag {
 		variable, option = " LIES=1", " -lies"
 	}
-	if seeded.Exact {
-		return fmt.Sprintf("to replay this run: make seeds STORY=%s SEED=%d%s", story, seed, variable)
+	if seeded.Deterministic {
+		return fmt.Sprintf("to replay this run: make seeds STORY=%s SEED=%d%s", scenario, seed, variable)
 	}
-	return fmt.Sprintf("to repeat this seed until it fails: go test ./raftnode -run '^%s$' -count 200 -failfast -timeout 1h -seed %d%s", story, seed, option)
+	return fmt.Sprintf("to repeat this seed until it fails: go test ./raftnode -run '^%s$' -count 200 -failfast -timeout 1h -seed %d%s", scenario, seed, option)
 }

@@ -15,33 +15,33 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// ErrNoSpace says that the circle has no such space.
-var ErrNoSpace = errors.New("no such space")
+// ErrSpaceNotFound says that the circle has no such space.
+var ErrSpaceNotFound = errors.New("no such space")
 
 // Space is one space as this box gives it to people: reads from the nearest
 // replica, and one path for every write. Its methods are safe for concurrent use.
 type Space struct {
-	*base
-	loop    *loop
-	settler *settler
-	diary   *diary
-	room    *room
-	uploads *uploads
+	*nodeCore
+	loop      *raftLoop
+	proposer  *entryProposer
+	eventLog  *eventLogger
+	reclaimer *diskReclaimer
+	uploads   *uploadRegistry
 
-	id      ident.ShardID
-	out     *outbox.Outbox
-	window  window
-	courier *chunksync.Courier
-	overlay overlay
-	sums    sums
-	marks   marks
-	catchUp catchUp
-	rules   atomic.Pointer[catalog.Rules] // once they change no more
+	id          ident.ShardID
+	outbox      *outbox.Outbox
+	sendWindow  sendWindow
+	courier     *chunksync.BatchPusher
+	overlay     writeOverlay
+	dirSizes    dirSizeCache
+	tokens      readTokenTracker
+	lastBarrier barrierRecord
+	finalRules  atomic.Pointer[catalog.FormatState] // once they change no more
 
-	mu     sync.Mutex // guards what follows
-	change chan struct{}
-	seen   uint64          // index up to which readers here were answered without a replica here
-	recent []catalog.Write // the last ones settled while no replica was here
+	mu           sync.Mutex // guards what follows
+	changeCh     chan struct{}
+	seenIndex    uint64          // index up to which readers here were answered without a replica here
+	recentWrites []catalog.Write // the last ones settled while no replica was here
 }
 
 // Changed returns a channel that is closed at the next change that this box sees.
@@ -51,31 +51,31 @@ func (s *Space) Changed() <-chan struct{} {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.change
+	return s.changeCh
 }
 
-func (s *Space) changed() {
+func (s *Space) notifyChanged() {
 	if rep := s.replicas.get(s.id); rep != nil {
-		rep.changed()
+		rep.notifyChanged()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	close(s.change)
-	s.change = make(chan struct{})
+	close(s.changeCh)
+	s.changeCh = make(chan struct{})
 }
 
-// here returns the replica of this box that can answer, nil when there is none:
+// localReplica returns the replica of this box that can answer, nil when there is none:
 // none held, stopped, still without its first state, or behind what readers here
 // have seen already.
-func (s *Space) here() *replica {
+func (s *Space) localReplica() *replica {
 	rep := s.replicas.get(s.id)
 	if rep == nil || rep.failure() != nil {
 		return nil
 	}
 	s.mu.Lock()
-	seen := s.seen
+	seen := s.seenIndex
 	s.mu.Unlock()
-	if index := rep.Applied(); index == 0 || index < seen {
+	if index := rep.AppliedIndex(); index == 0 || index < seen {
 		return nil
 	}
 	return rep
@@ -84,37 +84,37 @@ func (s *Space) here() *replica {
 // Open reads a content: from the chunks here, each missing or damaged one from
 // another house, which also mends it here.
 func (s *Space) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
-	return manifest.Borrow(ctx, c, s.get, s.cfg.Chunks.Recycle)
+	return manifest.OpenWithRelease(ctx, c, s.getChunk, s.cfg.Chunks.RecycleBuffer)
 }
 
-// Near reports whether the first bytes of a content are at this box.
-func (s *Space) Near(c manifest.Content) bool {
+// StartsLocally reports whether the first bytes of a content are at this box.
+func (s *Space) StartsLocally(c manifest.Content) bool {
 	return len(c.Chunks) == 0 || s.cfg.Chunks.Has(c.Chunks[0])
 }
 
-// get returns bytes that nobody else holds.
-func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
+// getChunk returns bytes that nobody else holds.
+func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	b, err := s.cfg.Chunks.Get(h)
 	if err == nil {
 		return b, nil
 	}
-	damaged := errors.Is(err, chunk.ErrDamaged)
-	if !damaged && !errors.Is(err, chunk.ErrMissing) {
+	corrupt := errors.Is(err, chunk.ErrDamaged)
+	if !corrupt && !errors.Is(err, chunk.ErrMissing) {
 		return nil, err
 	}
 	b, fetchErr := s.fetchChunk(ctx, h)
-	if fetchErr != nil && s.peers.None() {
-		s.noteBroken()
-		return nil, fmt.Errorf("%w: %w", err, chunk.ErrOnlyCopy)
+	if fetchErr != nil && s.peers.HasNoPeers() {
+		s.rescanForBrokenFiles()
+		return nil, fmt.Errorf("%w: %w", err, chunk.ErrNoOtherCopy)
 	}
 	if fetchErr != nil {
 		return nil, fmt.Errorf("%w; elsewhere: %w", err, fetchErr)
 	}
-	if damaged || s.replicas.get(s.id) != nil {
-		if err := s.rations.keep(s.id, h, b); err != nil && !errors.Is(err, chunk.ErrFull) {
+	if corrupt || s.replicas.get(s.id) != nil {
+		if err := s.quotas.storeChunk(s.id, h, b); err != nil && !errors.Is(err, chunk.ErrDiskFull) {
 			s.log.Warn("mend chunk", "chunk", h, "err", err)
-		} else if err == nil && damaged {
-			s.health.mended(s.id, mends{chunks: 1})
+		} else if err == nil && corrupt {
+			s.health.recordRepairs(s.id, repairCounts{chunks: 1})
 		}
 	}
 	return b, nil
@@ -122,14 +122,14 @@ func (s *Space) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 
 // close has the space accept no more.
 func (s *Space) close() {
-	if err := s.out.Close(); err != nil {
+	if err := s.outbox.Close(); err != nil {
 		s.log.Warn("journal at the end", "shard", s.id, "err", err)
 	}
 }
 
-// apart reports whether no majority of the space's houses has been in reach for
-// apartAfter, as far as this box can know.
-func (s *Space) apart() bool {
+// isReplicaPartitioned reports whether no majority of the space's houses has been in reach for
+// partitionTimeout, as far as this box can know.
+func (s *Space) isReplicaPartitioned() bool {
 	rep := s.replicas.get(s.id)
-	return rep != nil && (rep.apart() || s.stranded() != nil)
+	return rep != nil && (rep.isPartitioned() || s.fallbackIfIsolated() != nil)
 }

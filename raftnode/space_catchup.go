@@ -10,40 +10,40 @@ import (
 const (
 	// catchUpTimeout is longer than it takes to elect a leader, or to find that there is none.
 	catchUpTimeout = 6 * time.Second
-	// catchUpPause is how long CatchUp fails at once after it has timed out.
-	catchUpPause = 10 * time.Second
+	// catchUpBackoff is how long CatchUp fails at once after it has timed out.
+	catchUpBackoff = 10 * time.Second
 )
 
-// interruptions counts the events after which this box may lack committed writes: it was frozen,
+// interruptionCounter counts the events after which this box may lack committed writes: it was frozen,
 // or another box fell silent or came back.
-type interruptions struct {
+type interruptionCounter struct {
 	count    atomic.Uint64
 	lastTick atomic.Pointer[time.Time]
 }
 
 // tick is called by the loop, which notices only afterwards that it was frozen.
-func (i *interruptions) tick() {
-	if i.frozen() {
+func (i *interruptionCounter) tick() {
+	if i.isFrozen() {
 		i.count.Add(1)
 	}
 	i.lastTick.Store(new(time.Now()))
 }
 
-func (i *interruptions) frozen() bool {
+func (i *interruptionCounter) isFrozen() bool {
 	last := i.lastTick.Load()
-	return last == nil || time.Since(*last) > beatEvery+signSlack
+	return last == nil || time.Since(*last) > heartbeatInterval+heartbeatGracePeriod
 }
 
-// catchUp remembers the last barrier of a space.
-type catchUp struct {
-	mu       sync.Mutex // guards what follows
-	passed   bool
-	rep      *replica // nil where other boxes answered
-	count    uint64   // of interruptions, when it began
-	failedAt time.Time
+// barrierRecord remembers the last barrier of a space.
+type barrierRecord struct {
+	mu                sync.Mutex // guards what follows
+	succeeded         bool
+	rep               *replica // nil where other boxes answered
+	interruptionCount uint64   // of interruptions, when it began
+	failedAt          time.Time
 }
 
-// CatchUp waits until reads here show what the other houses have acknowledged. It returns ErrApart
+// CatchUp waits until reads here show what the other houses have acknowledged. It returns ErrPartitioned
 // if that cannot be known within a few seconds; reads then work all the same.
 //
 // Unlike Barrier it asks no other box while nothing is in doubt, which is why it is not
@@ -51,57 +51,57 @@ type catchUp struct {
 // freeze, and a change in who is online. With forRead it also asks while the log here has entries
 // that are not known to be committed.
 func (s *Space) CatchUp(ctx context.Context, forRead bool) error {
-	if s.Apart() {
-		return ErrApart
+	if s.Partitioned() {
+		return ErrPartitioned
 	}
-	frozen := s.interruptions.frozen() // first: the loop counts a freeze before it notes the tick
-	rep, count := s.here(), s.interruptions.count.Load()
-	c := &s.catchUp
+	frozen := s.interruptions.isFrozen() // first: the loop counts a freeze before it notes the tick
+	rep, count := s.localReplica(), s.interruptions.count.Load()
+	c := &s.lastBarrier
 	c.mu.Lock()
-	same := c.rep == rep && c.count == count && !frozen
-	passed, paused := same && c.passed, same && time.Since(c.failedAt) < catchUpPause
+	same := c.rep == rep && c.interruptionCount == count && !frozen
+	passed, paused := same && c.succeeded, same && time.Since(c.failedAt) < catchUpBackoff
 	c.mu.Unlock()
 	// mutant: answer before catching up
-	if passed && !(forRead && s.trailsOwnLog(ctx, rep)) {
+	if passed && !(forRead && s.hasUnappliedEntries(ctx, rep)) {
 		return nil
 	}
 	if paused {
-		return ErrApart
+		return ErrPartitioned
 	}
-	err := s.barrierUnlessApart(ctx)
+	err := s.barrierUnlessPartitioned(ctx)
 	if ctx.Err() == nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.passed, c.rep, c.count, c.failedAt = err == nil, rep, count, (time.Time{}); err != nil && !s.Apart() {
+		if c.succeeded, c.rep, c.interruptionCount, c.failedAt = err == nil, rep, count, (time.Time{}); err != nil && !s.Partitioned() {
 			c.failedAt = time.Now()
 		}
 	}
 	return err
 }
 
-// trailsOwnLog reports whether a follower has entries that its leader may have acknowledged.
-func (s *Space) trailsOwnLog(ctx context.Context, rep *replica) bool {
+// hasUnappliedEntries reports whether a follower has entries that its leader may have acknowledged.
+func (s *Space) hasUnappliedEntries(ctx context.Context, rep *replica) bool {
 	if rep == nil {
 		return false
 	}
-	trails, err := ask(ctx, s.mail, func() (bool, error) {
+	trails, err := callOn(ctx, s.loopQueue, func() (bool, error) {
 		g := s.loop.groupOf(rep)
-		return g != nil && !g.leads() && rep.Applied() < g.tail, nil
+		return g != nil && !g.isLeader() && rep.AppliedIndex() < g.lastIndex, nil
 	})
 	return trails || err != nil
 }
 
-// barrierUnlessApart is Barrier that gives up as soon as the space is known to be partitioned.
-func (s *Space) barrierUnlessApart(ctx context.Context) error {
+// barrierUnlessPartitioned is Barrier that gives up as soon as the space is known to be partitioned.
+func (s *Space) barrierUnlessPartitioned(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	go func() { // ends with ctx
-		for pause(ctx, s.cfg.Tick) && !s.Apart() {
+		for sleepCtx(ctx, s.cfg.TickInterval) && !s.Partitioned() {
 		}
 		cancel()
 	}()
 	if s.Barrier(ctx) != nil {
-		return ErrApart
+		return ErrPartitioned
 	}
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// names lists the root as readers here see it.
-func names(t *testing.T, s *Space, rep *replica) (list []string) {
+// listRootLocally lists the root as readers here see it.
+func listRootLocally(t *testing.T, s *Space, rep *replica) (list []string) {
 	t.Helper()
-	r, err := s.answerHere(rep, readCall{Kind: readList})
+	r, err := s.readLocal(rep, readRequest{Kind: readList})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,43 +26,43 @@ func names(t *testing.T, s *Space, rep *replica) (list []string) {
 	return list
 }
 
-// TestReadersSeeWhatWaits guards that the layer that is kept between reads shows what
+// TestOverlay_CachedMatchesRebuilt guards that the layer that is kept between reads shows what
 // one made anew would: whatever is written, settled, applied or taken back between them.
-func TestReadersSeeWhatWaits(t *testing.T) {
+func TestOverlay_CachedMatchesRebuilt(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	s, rep := waitingSpace(t, 3)
+	s, rep := newSpaceWithPendingWrites(t, 3)
 	index := uint64(1)
 	for i := range 400 {
 		switch rng.IntN(5) {
 		case 0, 1:
-			addWaiting(t, s, 1000+i)
+			addPendingWrite(t, s, 1000+i)
 		case 2: // a write of this box is committed, and the state has it
-			if len(s.out.Writes()) == 0 {
+			if len(s.outbox.PendingWrites()) == 0 {
 				continue
 			}
-			p := s.out.Writes()[rng.IntN(len(s.out.Writes()))]
+			p := s.outbox.PendingWrites()[rng.IntN(len(s.outbox.PendingWrites()))]
 			index++
-			applyWrite(t, rep, index, p.Write)
-			s.settled(t.Context(), p, entry.Result{Write: catalog.Outcome{Index: index}})
+			mustApplyWrite(t, rep, index, p.Write)
+			s.finishWrite(t.Context(), p, entry.Result{Write: catalog.Outcome{Index: index}})
 		case 3: // one of another box
 			index++
-			other := catalog.WriteID{Box: "12D3KooWGcSoRSqvDuog8MQxL7L2dixeEPWGkQ7v3L9N5iS5CrRF", Inc: 1, Seq: uint64(i + 1)}
-			applyWrite(t, rep, index, catalog.Write{ID: other, Time: 1, Floor: other.Seq, Op: catalog.Op{
+			other := catalog.WriteID{Box: "12D3KooWGcSoRSqvDuog8MQxL7L2dixeEPWGkQ7v3L9N5iS5CrRF", Incarnation: 1, Seq: uint64(i + 1)}
+			mustApplyWrite(t, rep, index, catalog.Write{ID: other, Time: 1, DedupFloor: other.Seq, Op: catalog.Op{
 				Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("other %d", i), ModTime: 1}})
 		case 4: // one that is kept nowhere yet is not shown
-			if _, err := s.accept("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("quiet %d", i), ModTime: 1}, false); err != nil {
+			if _, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("quiet %d", i), ModTime: 1}, false); err != nil {
 				t.Fatal(err)
 			}
 		}
 		var want []string
-		var kept []catalog.Write
-		for _, p := range s.out.Writes() {
-			if len(kept) < s.out.Status().Journaled { // those come first
-				kept = append(kept, p.Write)
+		var journaled []catalog.Write
+		for _, p := range s.outbox.PendingWrites() {
+			if len(journaled) < s.outbox.Status().JournaledWrites { // those come first
+				journaled = append(journaled, p.Write)
 			}
 		}
-		err := viewWith(rep, kept, func(v catalog.View) error {
-			r, err := look(v, readCall{Kind: readList}, catalog.Clock{})
+		err := viewWithWrites(rep, journaled, func(v catalog.View) error {
+			r, err := queryCatalog(v, readRequest{Kind: readList}, catalog.Clock{})
 			for _, e := range r.Entries {
 				want = append(want, e.Name)
 			}
@@ -72,7 +72,7 @@ func TestReadersSeeWhatWaits(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			if diff := cmp.Diff(want, names(t, s, rep)); diff != "" {
+			if diff := cmp.Diff(want, listRootLocally(t, s, rep)); diff != "" {
 				t.Fatalf("step %d: %s", i, diff)
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-func applyWrite(t *testing.T, rep *replica, index uint64, w catalog.Write) {
+func mustApplyWrite(t *testing.T, rep *replica, index uint64, w catalog.Write) {
 	t.Helper()
 	err := rep.State.Apply(index, 1, func(tx kv.Writer) error {
 		_, err := catalog.Apply(tx, index, w, nil)
@@ -27,14 +27,14 @@ func applyWrite(t *testing.T, rep *replica, index uint64, w catalog.Write) {
 	}
 }
 
-// TestReadersDoNotShareALayer guards that many read at once while writes come and go.
-func TestReadersDoNotShareALayer(t *testing.T) {
-	s, rep := waitingSpace(t, 50)
+// TestOverlay_ConcurrentReaders guards that many read at once while writes come and go.
+func TestOverlay_ConcurrentReaders(t *testing.T) {
+	s, rep := newSpaceWithPendingWrites(t, 50)
 	var wg sync.WaitGroup
 	for range 4 {
 		wg.Go(func() {
 			for range 50 {
-				r, err := s.answerHere(rep, readCall{Kind: readList})
+				r, err := s.readLocal(rep, readRequest{Kind: readList})
 				if err != nil || len(r.Entries) < 50 {
 					t.Errorf("%d entries, %v", len(r.Entries), err)
 					return
@@ -43,27 +43,27 @@ func TestReadersDoNotShareALayer(t *testing.T) {
 		})
 	}
 	for i := range 50 {
-		addWaiting(t, s, 100+i)
+		addPendingWrite(t, s, 100+i)
 	}
 	wg.Wait()
 }
 
-// TestTheNextBoxIsAskedBeside guards that a box that hangs does not hold a reader up,
+// TestRemoteRead_HedgesToNextHolder guards that a box that hangs does not hold a reader up,
 // and that one that fails costs no waiting.
-func TestTheNextBoxIsAskedBeside(t *testing.T) {
+func TestRemoteRead_HedgesToNextHolder(t *testing.T) {
 	const hangs, fails, answers = 'h', 'f', 'a'
 	for boxes, want := range map[string]time.Duration{
-		"a": 0, "fa": 0, "ffa": 0, "ha": readHedge, "hfa": readHedge, "fha": readHedge, "hha": 2 * readHedge, "ff": -1,
+		"a": 0, "fa": 0, "ffa": 0, "ha": readHedgeDelay, "hfa": readHedgeDelay, "fha": readHedgeDelay, "hha": 2 * readHedgeDelay, "ff": -1,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, _ := waitingSpace(t, 0)
-			mesh := transport.NewMesh(1)
+			s, _ := newSpaceWithPendingWrites(t, 0)
+			mesh := transport.NewMemNetwork(1)
 			defer mesh.Close()
-			s.line.Net = mesh.Join(s.cfg.Box)
-			var ask []ident.BoxID
+			s.rpc.Net = mesh.Join(s.cfg.Box)
+			var holders []ident.BoxID
 			for i, kind := range boxes {
 				box := ident.BoxID(fmt.Sprint("box ", i))
-				ask = append(ask, box)
+				holders = append(holders, box)
 				if kind == fails {
 					continue // it is not there
 				}
@@ -72,7 +72,7 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 						<-ctx.Done()
 						return
 					}
-					var q readCall
+					var q readRequest
 					if err := wire.Read(st, 0, &q); err != nil {
 						t.Errorf("box %d: %v", i, err)
 					}
@@ -80,7 +80,7 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 				})
 			}
 			began := time.Now()
-			r, err := s.askHolders(t.Context(), readCall{}, ask)
+			r, err := s.hedgedRead(t.Context(), readRequest{}, holders)
 			if took := time.Since(began); want >= 0 && (err != nil || r.Applied != 9 || took != want) {
 				t.Errorf("%s: %+v, %v after %v, want %v", boxes, r, err, took, want)
 			}
@@ -91,13 +91,13 @@ func TestTheNextBoxIsAskedBeside(t *testing.T) {
 	}
 }
 
-// TestAnOldHolderIsToldNothingOfMarks guards that a box of level 1 gets no field that it does not know: it would not answer.
-func TestAnOldHolderIsToldNothingOfMarks(t *testing.T) {
+// TestRemoteRead_OmitsTokenFieldsForLevel1Holder guards that a box of level 1 gets no field that it does not know: it would not answer.
+func TestRemoteRead_OmitsTokenFieldsForLevel1Holder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, _ := waitingSpace(t, 0)
-		mesh := transport.NewMesh(1)
+		s, _ := newSpaceWithPendingWrites(t, 0)
+		mesh := transport.NewMemNetwork(1)
 		defer mesh.Close()
-		s.line.Net = mesh.Join(s.cfg.Box)
+		s.rpc.Net = mesh.Join(s.cfg.Box)
 		mesh.Join("old").Handle(serviceRead, func(_ context.Context, _ ident.BoxID, st transport.Stream) {
 			var fields map[int]any
 			if err := wire.Read(st, 0, &fields); err != nil || len(fields) != 2 {
@@ -105,13 +105,13 @@ func TestAnOldHolderIsToldNothingOfMarks(t *testing.T) {
 			}
 			wire.Write(st, readReply{Applied: 9})
 		})
-		q, _ := s.marks.question(s.now(), readCall{Shard: s.id, Kind: readStats, barrier: true})
-		if _, err := s.askBox(t.Context(), q, "old"); err != nil {
+		q, _ := s.tokens.prepareRequest(s.now(), readRequest{Shard: s.id, Kind: readStats, needsBarrier: true})
+		if _, err := s.readFromBox(t.Context(), q, "old"); err != nil {
 			t.Error(err)
 		}
-		s.marks.vouch(s.now(), extent{open: []span{{first: 1, last: 1}}}, source{})
-		q, _ = s.marks.question(s.now(), readCall{Shard: s.id, Kind: readStats})
-		if _, err := s.askBox(t.Context(), q, "old"); !errors.Is(err, errBehind) {
+		s.tokens.guarantee(s.now(), readScope{uncommitted: []writeRange{{first: 1, last: 1}}}, viewSource{})
+		q, _ = s.tokens.prepareRequest(s.now(), readRequest{Shard: s.id, Kind: readStats})
+		if _, err := s.readFromBox(t.Context(), q, "old"); !errors.Is(err, errReplicaBehind) {
 			t.Errorf("after a yes to a mark: %v", err)
 		}
 	})

@@ -8,16 +8,16 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxSums is of how many directories of a space the bytes are remembered.
-const maxSums = 1 << 16
+// maxCachedDirSizes is of how many directories of a space the bytes are remembered.
+const maxCachedDirSizes = 1 << 16
 
-// sums remembers the bytes below directories. No catalog has them: a directory of level 1 would begin at zero.
-type sums struct {
+// dirSizeCache remembers the bytes below directories. No catalog has them: a directory of level 1 would begin at zero.
+type dirSizeCache struct {
 	mu    sync.Mutex
-	known map[catalog.NodeID]dirSum
+	byDir map[catalog.NodeID]dirSize
 }
 
-type dirSum struct {
+type dirSize struct {
 	digest catalog.Digest
 	bytes  int64
 }
@@ -29,48 +29,48 @@ func (s *Space) Size(ctx context.Context, path string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return s.size(ctx, path, e)
+	return s.treeSize(ctx, path, e)
 }
 
-func (s *Space) size(ctx context.Context, at string, e catalog.Entry) (bytes int64, err error) {
+func (s *Space) treeSize(ctx context.Context, dirPath string, e catalog.Entry) (bytes int64, err error) {
 	if !e.IsDir {
 		return e.Size, nil
 	}
-	if bytes, ok := s.sums.get(e); ok {
+	if bytes, ok := s.dirSizes.get(e); ok {
 		return bytes, nil
 	}
 	for after, more := "", true; more; {
-		list, err := s.List(ctx, at, after, maxList)
+		list, err := s.List(ctx, dirPath, after, maxListRows)
 		if err != nil {
 			return 0, err
 		}
-		for _, inside := range list {
-			n, err := s.size(ctx, path.Join(at, inside.Name), inside)
+		for _, child := range list {
+			n, err := s.treeSize(ctx, path.Join(dirPath, child.Name), child)
 			if err != nil {
 				return 0, err
 			}
-			bytes, after = bytes+n, inside.Name
+			bytes, after = bytes+n, child.Name
 		}
-		more = len(list) == maxList
+		more = len(list) == maxListRows
 	}
-	if now, err := s.Stat(ctx, at); err == nil && now.Digest == e.Digest { // else the sum is of no one state
-		s.sums.put(e, bytes)
+	if now, err := s.Stat(ctx, dirPath); err == nil && now.Digest == e.Digest { // else the sum is of no one state
+		s.dirSizes.put(e, bytes)
 	}
 	return bytes, nil
 }
 
-func (z *sums) get(dir catalog.Entry) (int64, bool) {
+func (z *dirSizeCache) get(dir catalog.Entry) (int64, bool) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	known, ok := z.known[dir.Node]
+	known, ok := z.byDir[dir.Node]
 	return known.bytes, ok && known.digest == dir.Digest
 }
 
-func (z *sums) put(dir catalog.Entry, bytes int64) {
+func (z *dirSizeCache) put(dir catalog.Entry, bytes int64) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	if z.known == nil || len(z.known) >= maxSums {
-		z.known = map[catalog.NodeID]dirSum{}
+	if z.byDir == nil || len(z.byDir) >= maxCachedDirSizes {
+		z.byDir = map[catalog.NodeID]dirSize{}
 	}
-	z.known[dir.Node] = dirSum{dir.Digest, bytes}
+	z.byDir[dir.Node] = dirSize{dir.Digest, bytes}
 }

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// window bounds the writes of a space that are sent side by side: settleTogether, and one more for each that was decided
-// within settleLately. So a wide line is filled after a round trip or two, and in front of a thin one, where
+// sendWindow bounds the writes of a space that are sent side by side: initialSendWindow, and one more for each that was decided
+// within sendWindowPeriod. So a wide line is filled after a round trip or two, and in front of a thin one, where
 // beats wait with them, no more writes queue than it carries in that time. The zero value is ready, and safe for concurrent use.
-type window struct {
-	mu      sync.Mutex // guards what follows
-	open    int
-	decided []time.Time     // the oldest first
-	waiting []chan struct{} // each is closed when it is its turn
+type sendWindow struct {
+	mu            sync.Mutex // guards what follows
+	inFlight      int
+	recentCommits []time.Time     // the oldest first
+	waiters       []chan struct{} // each is closed when it is its turn
 }
 
-// enter waits for a place, in the order of coming; false when ctx ends first.
-func (w *window) enter(ctx context.Context) bool {
+// acquire waits for a place, in the order of coming; false when ctx ends first.
+func (w *sendWindow) acquire(ctx context.Context) bool {
 	turn := make(chan struct{})
 	w.mu.Lock()
-	w.waiting = append(w.waiting, turn)
-	w.admit()
+	w.waiters = append(w.waiters, turn)
+	w.admitWaiters()
 	w.mu.Unlock()
 	select {
 	case <-turn:
@@ -31,31 +31,31 @@ func (w *window) enter(ctx context.Context) bool {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if i := slices.Index(w.waiting, turn); i >= 0 {
-		w.waiting = slices.Delete(w.waiting, i, i+1)
+	if i := slices.Index(w.waiters, turn); i >= 0 {
+		w.waiters = slices.Delete(w.waiters, i, i+1)
 		return false
 	}
 	return true
 }
 
-// leave gives a place back.
-func (w *window) leave(decided bool) {
+// release gives a place back.
+func (w *sendWindow) release(committed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.open--
-	if decided {
-		w.decided = append(w.decided, time.Now())
+	w.inFlight--
+	if committed {
+		w.recentCommits = append(w.recentCommits, time.Now())
 	}
-	w.admit()
+	w.admitWaiters()
 }
 
-// admit is called with mu held.
-func (w *window) admit() {
-	for len(w.decided) > 0 && (settleTogether+len(w.decided) > settleAtMost || time.Since(w.decided[0]) > settleLately) {
-		w.decided = w.decided[1:]
+// admitWaiters is called with mu held.
+func (w *sendWindow) admitWaiters() {
+	for len(w.recentCommits) > 0 && (initialSendWindow+len(w.recentCommits) > maxSendWindow || time.Since(w.recentCommits[0]) > sendWindowPeriod) {
+		w.recentCommits = w.recentCommits[1:]
 	}
-	for len(w.waiting) > 0 && w.open < settleTogether+len(w.decided) {
-		close(w.waiting[0])
-		w.waiting, w.open = w.waiting[1:], w.open+1
+	for len(w.waiters) > 0 && w.inFlight < initialSendWindow+len(w.recentCommits) {
+		close(w.waiters[0])
+		w.waiters, w.inFlight = w.waiters[1:], w.inFlight+1
 	}
 }

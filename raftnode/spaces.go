@@ -11,45 +11,45 @@ import (
 	"redhen/raftnode/replica/outbox"
 )
 
-// spaces is every Space that anybody has asked this box for. It alone needs a part above it: an upload may
+// spaceRegistry is every Space that anybody has asked this box for. It alone needs a part above it: an upload may
 // need room, and making room writes.
-type spaces struct {
-	*base
-	loop    *loop
-	settler *settler
-	diary   *diary
-	room    *room
+type spaceRegistry struct {
+	*nodeCore
+	loop      *raftLoop
+	proposer  *entryProposer
+	eventLog  *eventLogger
+	reclaimer *diskReclaimer
 
-	journals outbox.Config
-	uploads  uploads
-	unsieved chan ident.ShardID // for keepSieves
+	outboxConfig      outbox.Config
+	uploads           uploadRegistry
+	nameIndexRequests chan ident.ShardID // for runNameIndexer
 
-	mu    sync.Mutex // guards what follows
-	byID  map[ident.ShardID]*Space
-	ended bool
+	mu     sync.Mutex // guards what follows
+	byID   map[ident.ShardID]*Space
+	closed bool
 }
 
-func newSpaces(b *base, l *loop, s *settler, d *diary) *spaces {
-	return &spaces{
-		base: b, loop: l, settler: s, diary: d, byID: map[ident.ShardID]*Space{}, uploads: uploads{held: map[*upload]bool{}},
-		journals: outbox.Config{Box: b.cfg.Box, Dir: b.cfg.Dir, FS: b.cfg.FS, Logger: b.log, Now: b.cfg.Now},
-		unsieved: make(chan ident.ShardID, 1),
+func newSpaceRegistry(b *nodeCore, l *raftLoop, s *entryProposer, d *eventLogger) *spaceRegistry {
+	return &spaceRegistry{
+		nodeCore: b, loop: l, proposer: s, eventLog: d, byID: map[ident.ShardID]*Space{}, uploads: uploadRegistry{active: map[*upload]bool{}},
+		outboxConfig:      outbox.Config{Box: b.cfg.Box, Dir: b.cfg.Dir, FS: b.cfg.FS, Logger: b.log, Now: b.cfg.Now},
+		nameIndexRequests: make(chan ident.ShardID, 1),
 	}
 }
 
 // Space is Node.Space.
-func (ss *spaces) Space(id ident.ShardID) *Space {
+func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	s := ss.byID[id]
 	if s == nil {
 		s = &Space{
-			base: ss.base, loop: ss.loop, settler: ss.settler, diary: ss.diary, room: ss.room, uploads: &ss.uploads,
-			id: id, change: make(chan struct{}),
+			nodeCore: ss.nodeCore, loop: ss.loop, proposer: ss.proposer, eventLog: ss.eventLog, reclaimer: ss.reclaimer, uploads: &ss.uploads,
+			id: id, changeCh: make(chan struct{}),
 		}
-		s.courier = ss.exchange.Courier(s.get, s.spawn)
-		s.out = outbox.New(ss.journals, outbox.Space{ID: id, Level: s.level, Foresee: s.foresee})
-		if ss.ended {
+		s.courier = ss.chunkSync.NewBatchPusher(s.getChunk, s.spawn)
+		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, Level: s.level, PredictStatuses: s.predictStatuses})
+		if ss.closed {
 			s.close()
 		}
 		ss.byID[id] = s
@@ -58,70 +58,70 @@ func (ss *spaces) Space(id ident.ShardID) *Space {
 }
 
 // all returns those that anybody has asked for.
-func (ss *spaces) all() map[ident.ShardID]*Space {
+func (ss *spaceRegistry) all() map[ident.ShardID]*Space {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	return maps.Clone(ss.byID)
 }
 
 // openJournals finds the journals on disk.
-func (ss *spaces) openJournals() error {
-	damaged, err := outbox.Load(ss.journals, ss.recovery.Outbox)
-	for _, j := range damaged {
-		d := DamagedJournal{Space: j.Space, File: j.File, Read: j.Read, Lost: j.Lost}
-		ss.health.keptAside(d)
-		ss.diary.untilTold(func(ctx context.Context) error { return ss.diary.tellNotSent(ctx, d) })
+func (ss *spaceRegistry) openJournals() error {
+	quarantined, err := outbox.LoadJournals(ss.outboxConfig, ss.recovery.Outbox)
+	for _, j := range quarantined {
+		d := QuarantinedJournal{Space: j.Space, File: j.FileName, RecoveredWrites: j.RecoveredWrites, LostNames: j.LostNames}
+		ss.health.addQuarantined(d)
+		ss.eventLog.retryUntilReported(func(ctx context.Context) error { return ss.eventLog.reportUnsentWrites(ctx, d) })
 	}
 	return err
 }
 
-// openTails takes up what this box wrote and has in its log, applied or not before
+// adoptLogTails takes up what this box wrote and has in its log, applied or not before
 // it went down: somebody may have been told that it is kept, and raft, which alone
 // knows how much of its log is committed, has yet to find a leader. It is offered
 // again like what stands in a journal, and its ID makes that harmless.
-func (ss *spaces) openTails() error {
+func (ss *spaceRegistry) adoptLogTails() error {
 	for shard, rep := range ss.replicas.all() {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
 		}
-		ws, err := rep.ownTail()
+		ws, err := rep.ownLogTailWrites()
 		if err != nil {
 			return fmt.Errorf("log of space %s: %w", shard, err)
 		}
-		rep.undecided() // readers saw what was applied and is not in the state's file yet: it stays in sight
-		ss.Space(shard).out.Adopt(ws, true)
+		rep.unappliedLogWrites() // readers saw what was applied and is not in the state's file yet: it stays in sight
+		ss.Space(shard).outbox.AddRecoveredWrites(ws, true)
 	}
 	return nil
 }
 
-// resume sends what earlier runs accepted.
-func (ss *spaces) resume() {
+// resumePendingWrites sends what earlier runs accepted.
+func (ss *spaceRegistry) resumePendingWrites() {
 	for _, s := range ss.all() {
-		for _, p := range s.out.Writes() {
-			if !s.out.Accepts(p.ID.Inc) { // of this run, somebody sends it already
-				s.dispatch(p)
+		for _, p := range s.outbox.PendingWrites() {
+			if !s.outbox.IsCurrentIncarnation(p.ID.Incarnation) { // of this run, somebody sends it already
+				s.startSending(p)
 			}
 		}
 	}
 }
 
-// removeDamaged removes a file that was kept aside.
-func (ss *spaces) removeDamaged(d DamagedJournal) (err error) {
-	if d.branch {
-		err = atomicfile.Remove(ss.folder.Path(d.File))
+// deleteQuarantined removes a file that was kept aside.
+func (ss *spaceRegistry) deleteQuarantined(d QuarantinedJournal) (err error) {
+	if d.inShardsDir {
+		err = atomicfile.Remove(ss.replicaDir.Path(d.File))
 	} else {
-		err = ss.journals.GiveUp(d.File)
+		err = ss.outboxConfig.DiscardDamagedJournal(d.File)
 	}
 	if err == nil {
-		ss.health.givenUp(d)
+		ss.health.removeQuarantined(d)
 	}
 	return err
 }
 
 // close has all accept no more, also those that are asked for later.
-func (ss *spaces) close() {
+func (ss *spaceRegistry) close() {
 	ss.mu.Lock()
-	ss.ended = true
+	ss.closed = true
 	ss.mu.Unlock()
 	for _, s := range ss.all() {
 		s.close()

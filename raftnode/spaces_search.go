@@ -13,62 +13,62 @@ import (
 )
 
 const (
-	sieveRoom = 64 << 20 // bytes that must be free for one
-	sieveWear = 1000     // bytes a second that a space's may cost the card: 86 MB on a day of searching and writing
+	nameIndexMinFreeBytes   = 64 << 20 // bytes that must be free for one
+	nameIndexBytesPerSecond = 1000     // bytes a second that a space's may cost the card: 86 MB on a day of searching and writing
 )
 
-// read is look with the sieve for a search. One that had to read much asks for a new file.
-func (s *Space) read(v catalog.View, q readCall, now catalog.Clock) (readReply, error) {
+// queryOrSearch is look with the sieve for a search. One that had to read much asks for a new file.
+func (s *Space) queryOrSearch(v catalog.View, q readRequest, now catalog.Clock) (readReply, error) {
 	if q.Kind != readSearch {
-		return look(v, q, now)
+		return queryCatalog(v, q, now)
 	}
-	found, read := nameindex.Search(s.folder.ShardPath(s.id, statedir.DotNames), v, q.Path, q.Limit)
-	if read >= s.cfg.SieveFrom {
-		s.on.slowSearch(s.id)
+	found, scanned := nameindex.Search(s.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex), v, q.Path, q.Limit)
+	if scanned >= s.cfg.NameIndexThreshold {
+		s.hooks.onSlowSearch(s.id)
 	}
 	return readReply{Found: found}, nil
 }
 
-// wantSieve never waits: if it is not heard, the next search asks again.
-func (ss *spaces) wantSieve(shard ident.ShardID) {
+// requestNameIndex never waits: if it is not heard, the next search asks again.
+func (ss *spaceRegistry) requestNameIndex(shard ident.ShardID) {
 	select {
-	case ss.unsieved <- shard:
+	case ss.nameIndexRequests <- shard:
 	default:
 	}
 }
 
-// keepSieves writes the files that searches ask for, one at a time. A space in which nobody searches has none.
-func (ss *spaces) keepSieves(ctx context.Context) {
+// runNameIndexer writes the files that searches ask for, one at a time. A space in which nobody searches has none.
+func (ss *spaceRegistry) runNameIndexer(ctx context.Context) {
 	notBefore := map[ident.ShardID]time.Time{}
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case shard := <-ss.unsieved:
+		case shard := <-ss.nameIndexRequests:
 			if time.Now().After(notBefore[shard]) {
-				written := ss.writeSieve(shard)
-				notBefore[shard] = time.Now().Add(time.Minute + time.Duration(written/sieveWear)*time.Second)
+				written := ss.writeNameIndex(shard)
+				notBefore[shard] = time.Now().Add(time.Minute + time.Duration(written/nameIndexBytesPerSecond)*time.Second)
 			}
 		}
 	}
 }
 
-func (ss *spaces) writeSieve(shard ident.ShardID) (written int64) {
-	rep, path := ss.Space(shard).here(), ss.folder.ShardPath(shard, statedir.DotNames)
-	if rep == nil || ss.cfg.Chunks.Lacks(sieveRoom) > 0 {
+func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
+	rep, path := ss.Space(shard).localReplica(), ss.replicaDir.ShardPath(shard, statedir.SuffixNameIndex)
+	if rep == nil || ss.cfg.Chunks.SpaceDeficit(nameIndexMinFreeBytes) > 0 {
 		return 0
 	}
 	err := rep.State.View(func(r kv.Reader) (err error) {
-		written, err = nameindex.Write(rep.life, path, catalog.View{Reader: r})
+		written, err = nameindex.Rebuild(rep.replicaCtx, path, catalog.View{Reader: r})
 		return err
 	})
-	if err != nil && rep.life.Err() == nil {
+	if err != nil && rep.replicaCtx.Err() == nil {
 		ss.log.Warn("search stays slow", "shard", shard, "err", err)
 	}
 	return written
 }
 
-// dropSieve is for a replica that ends and has no successor, once its state is closed: then no file is being written.
-func (r *replica) dropSieve() error {
-	return atomicfile.Remove(r.folder.ShardPath(r.Shard, statedir.DotNames))
+// removeNameIndex is for a replica that ends and has no successor, once its state is closed: then no file is being written.
+func (r *replica) removeNameIndex() error {
+	return atomicfile.Remove(r.replicaDir.ShardPath(r.Shard, statedir.SuffixNameIndex))
 }

@@ -27,129 +27,129 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors that a door turns into sentences. See also SlowError.
+// Errors that a door turns into sentences. See also ThrottledError.
 var (
-	// ErrWrong says that name and password do not belong together; never which is wrong.
-	ErrWrong = errors.New("account: wrong name or password")
-	// ErrSession says that a session is not, or no longer, good: log in again.
-	ErrSession = errors.New("account: no valid session")
-	// ErrBusy says that too many passwords are being checked just now.
-	ErrBusy = errors.New("account: too many passwords are being checked")
-	// ErrUnknown says that there is no such account.
-	ErrUnknown = errors.New("account: no such account")
-	// ErrNotKeeper says that the account has no keeper's key, or lost it with a forgotten password.
-	ErrNotKeeper = errors.New("account: no keeper's key")
+	// ErrWrongCredentials says that name and password do not belong together; never which is wrong.
+	ErrWrongCredentials = errors.New("account: wrong name or password")
+	// ErrInvalidSession says that a session is not, or no longer, good: log in again.
+	ErrInvalidSession = errors.New("account: no valid session")
+	// ErrHasherBusy says that too many passwords are being checked just now.
+	ErrHasherBusy = errors.New("account: too many passwords are being checked")
+	// ErrUnknownAccount says that there is no such account.
+	ErrUnknownAccount = errors.New("account: no such account")
+	// ErrNoKeeperKey says that the account has no keeper's key, or lost it with a forgotten password.
+	ErrNoKeeperKey = errors.New("account: no keeper's key")
 )
 
-// SlowError says that a guess was not even looked at, and when to try again.
-type SlowError struct{ Wait time.Duration }
+// ThrottledError says that a guess was not even looked at, and when to try again.
+type ThrottledError struct{ Wait time.Duration }
 
 // Error names the time left.
-func (e *SlowError) Error() string {
+func (e *ThrottledError) Error() string {
 	return fmt.Sprintf("account: too many wrong passwords, wait %s", e.Wait.Round(time.Second))
 }
 
-// MustWait reports whether err says that a password was not looked at, and how long to
+// RetryDelay reports whether err says that a password was not looked at, and how long to
 // wait then: whole seconds, at least one.
-func MustWait(err error) (time.Duration, bool) {
-	if slow, ok := errors.AsType[*SlowError](err); ok {
-		return max(time.Second, (slow.Wait + time.Second - 1).Truncate(time.Second)), true
+func RetryDelay(err error) (time.Duration, bool) {
+	if throttled, ok := errors.AsType[*ThrottledError](err); ok {
+		return max(time.Second, (throttled.Wait + time.Second - 1).Truncate(time.Second)), true
 	}
-	return busyWait, errors.Is(err, ErrBusy)
+	return busyRetryDelay, errors.Is(err, ErrHasherBusy)
 }
 
-// RetryAfter is MustWait for a door, which then answers 429: it sets the header of that name.
-func RetryAfter(h http.Header, err error) bool {
-	wait, ok := MustWait(err)
+// SetRetryAfter is RetryDelay for a door, which then answers 429: it sets the header of that name.
+func SetRetryAfter(h http.Header, err error) bool {
+	wait, ok := RetryDelay(err)
 	if ok {
 		h.Set("Retry-After", strconv.Itoa(int(wait/time.Second)))
 	}
 	return ok
 }
 
-// busyWait is about how long a full line of hashes takes on a small board.
-const busyWait = 5 * time.Second
+// busyRetryDelay is about how long a full line of hashes takes on a small board.
+const busyRetryDelay = 5 * time.Second
 
-// Directory gives a look at the directory; *raftnode.Node does.
-type Directory interface {
-	// Directory calls fn with a view that holds until fn returns.
-	Directory(fn func(circlestate.View) error) error
+// CircleStateReader gives a look at the directory; *raftnode.Node does.
+type CircleStateReader interface {
+	// ViewCircleState calls fn with a view that holds until fn returns.
+	ViewCircleState(fn func(circlestate.View) error) error
 }
 
 // Config is what Accounts needs.
 type Config struct {
 	// Key signs the sessions that this box issues. Required.
 	Key ident.Key
-	// Directory is required.
-	Directory Directory
+	// CircleState is required.
+	CircleState CircleStateReader
 	// Hasher is required; a box has one, so that its memory is bounded.
 	Hasher *Hasher
-	// Logouts has the sessions that were ended; nil: they end at this box alone, while it runs.
-	Logouts *revocation.Book
-	// KnownFile keeps the addresses at which people logged in; empty: none does.
-	KnownFile string
-	// Seen hears that a person has shown themselves: by a log-in, or by their password for something
+	// Revocations has the sessions that were ended; nil: they end at this box alone, while it runs.
+	Revocations *revocation.Store
+	// KnownAddrsFile keeps the addresses at which people logged in; empty: none does.
+	KnownAddrsFile string
+	// OnUserActivity hears that a person has shown themselves: by a log-in, or by their password for something
 	// that they sign. A program that sends a password by itself is no person. nil: nobody listens.
-	Seen func(ident.AccountID)
-	// Date is the time by which sessions and codes end, which other boxes share; nil means Now.
-	Date func() time.Time
+	OnUserActivity func(ident.AccountID)
+	// CircleTime is the time by which sessions and codes end, which other boxes share; nil means Now.
+	CircleTime func() time.Time
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 	// Logger hears when guessing is slowed down; nil means none.
 	Logger *slog.Logger
 }
 
-// Accounts answers who somebody is. It is safe for concurrent use.
-type Accounts struct {
-	cfg      Config
-	guard    *throttle.Guard
-	outside  chan struct{} // the places in the line of hashes that strangers may take
-	verdicts *verdicts
-	codes    *once // that logged somebody in here
-	knocks   *once // whose password was collected here
-	flights  singleflight.Group
-	spelled  memory
-	secret   [32]byte // keys verdicts; drawn at start
-	nobody   []byte   // a password record that nothing matches
+// Authenticator answers who somebody is. It is safe for concurrent use.
+type Authenticator struct {
+	cfg                 Config
+	throttler           *throttle.Throttler
+	untrustedSlots      chan struct{} // the places in the line of hashes that strangers may take
+	guessResults        *guessCache
+	usedCodes           *replayGuard // that logged somebody in here
+	collectedLoginFlows *replayGuard // whose password was collected here
+	inflightHashes      singleflight.Group
+	spellingCache       spellingCache
+	guessCacheSecret    [32]byte // keys verdicts; drawn at start
+	dummyRecord         []byte   // a password record that nothing matches
 }
 
 // New returns Accounts over a directory.
-func New(cfg Config) (*Accounts, error) {
-	if cfg.Key.IsZero() || cfg.Directory == nil || cfg.Hasher == nil {
+func New(cfg Config) (*Authenticator, error) {
+	if cfg.Key.IsZero() || cfg.CircleState == nil || cfg.Hasher == nil {
 		return nil, errors.New("account: key, directory and hasher are required")
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	if cfg.Date == nil {
-		cfg.Date = cfg.Now
+	if cfg.CircleTime == nil {
+		cfg.CircleTime = cfg.Now
 	}
-	if cfg.Seen == nil {
-		cfg.Seen = func(ident.AccountID) {}
+	if cfg.OnUserActivity == nil {
+		cfg.OnUserActivity = func(ident.AccountID) {}
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	if cfg.Logouts == nil {
-		cfg.Logouts = revocation.Open(revocation.Config{})
+	if cfg.Revocations == nil {
+		cfg.Revocations = revocation.Open(revocation.Config{})
 	}
-	a := &Accounts{
-		cfg: cfg, guard: throttle.New(throttle.Config{File: cfg.KnownFile, Now: cfg.Now, Logger: cfg.Logger}), outside: make(chan struct{}, maxQueue/2),
-		verdicts: newVerdicts(cfg.Now), codes: newOnce(cfg.Date), knocks: newOnce(cfg.Date), nobody: cfg.Hasher.nobody(),
+	a := &Authenticator{
+		cfg: cfg, throttler: throttle.New(throttle.Config{KnownAddrsFile: cfg.KnownAddrsFile, Now: cfg.Now, Logger: cfg.Logger}), untrustedSlots: make(chan struct{}, maxQueuedHashes/2),
+		guessResults: newGuessCache(cfg.Now), usedCodes: newReplayGuard(cfg.CircleTime), collectedLoginFlows: newReplayGuard(cfg.CircleTime), dummyRecord: cfg.Hasher.newDummyRecord(),
 	}
-	rand.Read(a.secret[:]) // never fails (crypto/rand, Go 1.24)
+	rand.Read(a.guessCacheSecret[:]) // never fails (crypto/rand, Go 1.24)
 	return a, nil
 }
 
 // Login checks the account's own password and issues a session; a name is any that Find
 // knows. The errors are
-// ErrWrong, *SlowError, ErrBusy, ctx's, or the directory's.
-func (a *Accounts) Login(ctx context.Context, name, password string) (token string, s Session, err error) {
-	person, err := a.check(ctx, name, password, holderFirst)
+// ErrWrongCredentials, *ThrottledError, ErrHasherBusy, ctx's, or the directory's.
+func (a *Authenticator) Login(ctx context.Context, name, password string) (token string, s Session, err error) {
+	user, err := a.authenticate(ctx, name, password, preferCurrentOwner)
 	if err != nil {
 		return "", Session{}, err
 	}
-	token, s = a.begin(person)
+	token, s = a.startSession(user)
 	return token, s, nil
 }
 
@@ -157,93 +157,93 @@ func (a *Accounts) Login(ctx context.Context, name, password string) (token stri
 // its devices. It is for doors that send the password with every request: only the
 // first use of an account's own password costs a hash, a device's never does, and never waits.
 // The errors are those of Login.
-func (a *Accounts) CheckPassword(ctx context.Context, name, password string) (ident.AccountID, error) {
-	if secret, ok := cleanDevicePassword(password); ok {
-		var person circlestate.Account
-		err := a.look(func(v circlestate.View) {
+func (a *Authenticator) CheckPassword(ctx context.Context, name, password string) (ident.AccountID, error) {
+	if secret, ok := normalizeAppPassword(password); ok {
+		var user circlestate.Account
+		err := a.readCircleState(func(v circlestate.View) {
 			var known bool
-			if person, known = v.AccountByName(CleanName(name)); !known {
-				person, _ = search(v, name, a.spelled.spell)
+			if user, known = v.AccountByName(NormalizeLoginName(name)); !known {
+				user, _ = fuzzyFindAccount(v, name, a.spellingCache.get)
 			}
 		})
 		if err != nil {
 			return "", err
 		}
-		if !matchDevice(person.Devices, secret) {
-			return a.namesakeWith(name, secret)
+		if !matchesAppPassword(user.AppPasswords, secret) {
+			return a.candidateWithAppPassword(name, secret)
 		}
-		return person.ID, nil
+		return user.ID, nil
 	}
-	person, err := a.check(ctx, name, password, asEverHere)
-	return person.ID, err
+	user, err := a.authenticate(ctx, name, password, preferOriginalOwner)
+	return user.ID, err
 }
 
-// checkOne finds the account and checks its own password: each new guess is counted
+// checkAccountPassword finds the account and checks its own password: each new guess is counted
 // before it is hashed; the same guess again, right or wrong, costs nothing.
-func (a *Accounts) checkOne(ctx context.Context, name, password string) (circlestate.Account, error) {
-	if len(password) > maxPassword || len(name) > maxPassword {
-		return circlestate.Account{}, ErrWrong
+func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password string) (circlestate.Account, error) {
+	if len(password) > maxPasswordBytes || len(name) > maxPasswordBytes {
+		return circlestate.Account{}, ErrWrongCredentials
 	}
-	person, known, err := a.byName(CleanName(name))
-	named := known
-	if err == nil && !named {
-		person, known, err = a.search(name)
+	user, known, err := a.accountByLogin(NormalizeLoginName(name))
+	isLoginName := known
+	if err == nil && !isLoginName {
+		user, known, err = a.searchByName(name)
 	}
 	if err != nil {
 		return circlestate.Account{}, err
 	}
-	try := a.try(ctx, name, person)
-	key := a.verdictKey(fmt.Sprint(try), person, password)
+	attempt := a.newAttempt(ctx, name, user)
+	key := a.guessCacheKey(fmt.Sprint(attempt), user, password)
 	// Invariant: who has to wait learns nothing of verdicts, or could guess at those without end.
-	right, judged, wait := false, false, a.guard.Wait(try)
+	correct, cached, wait := false, false, a.throttler.RequiredDelay(attempt)
 	if wait == 0 {
-		right, judged = a.verdicts.get(key)
+		correct, cached = a.guessResults.get(key)
 	}
-	if named && !right {
-		a.search(name) // as for any other name, so that time does not tell
+	if isLoginName && !correct {
+		a.searchByName(name) // as for any other name, so that time does not tell
 	}
 	switch {
 	case wait > 0:
-		err = &SlowError{wait}
-	case !judged:
-		right, err = a.judge(ctx, key, try, person, password)
+		err = &ThrottledError{wait}
+	case !cached:
+		correct, err = a.verifyGuess(ctx, key, attempt, user, password)
 	}
 	switch {
 	case err != nil:
 		return circlestate.Account{}, err
-	case !right || !known:
-		return circlestate.Account{}, ErrWrong
+	case !correct || !known:
+		return circlestate.Account{}, ErrWrongCredentials
 	}
-	return person, nil
+	return user, nil
 }
 
-// whose is what guesses are counted by: the account, however its name is spelled, or a name
+// throttleKey is what guesses are counted by: the account, however its name is spelled, or a name
 // that is nobody's.
-func whose(typed string, person circlestate.Account) string {
-	if person.ID != "" {
-		return string(person.ID)
+func throttleKey(typed string, user circlestate.Account) string {
+	if user.ID != "" {
+		return string(user.ID)
 	}
-	return "? " + strings.Join(loosely(translit.Words(bare(typed))), "")
+	return "? " + strings.Join(foldSpellings(translit.ASCIIWords(stripDomain(typed))), "")
 }
 
-// judge hashes once for all who ask the same thing at the same time. The hash goes
+// verifyGuess hashes once for all who ask the same thing at the same time. The hash goes
 // on when one of them leaves.
-func (a *Accounts) judge(ctx context.Context, key [32]byte, try throttle.Try, person circlestate.Account, password string) (bool, error) {
-	done := a.flights.DoChan(string(key[:]), func() (any, error) {
-		turn, wait := a.guard.Begin(try)
+func (a *Authenticator) verifyGuess(ctx context.Context, key [32]byte, attempt throttle.Attempt, user circlestate.Account, password string) (bool, error) {
+	done := a.inflightHashes.DoChan(string(key[:]), func() (any, error) {
+		turn, wait := a.throttler.Begin(attempt)
 		if wait > 0 {
-			return false, &SlowError{wait}
+			return false, &ThrottledError{wait}
 		}
-		right, err := a.hash(context.WithoutCancel(ctx), turn.Stranger(), person.Password, password)
+		correct, err := a.checkAgainstRecord(context.WithoutCancel(ctx), turn.IsUntrusted(), user.Password, password)
 		if err != nil {
 			turn.Undo()
 			return false, err
 		}
-		if right {
-			turn.Right()
+		if correct {
+			turn.MarkCorrect()
 		}
-		a.verdicts.put(key, right)
-		return right, nil
+		a.guessResults.put(key, correct)
+		return correct, nil
 	})
 	select {
 	case <-ctx.Done():
@@ -253,56 +253,56 @@ func (a *Accounts) judge(ctx context.Context, key [32]byte, try throttle.Try, pe
 	}
 }
 
-// hash checks a password against a record, which may be empty.
-func (a *Accounts) hash(ctx context.Context, stranger bool, record []byte, password string) (bool, error) {
-	if stranger {
+// checkAgainstRecord checks a password against a record, which may be empty.
+func (a *Authenticator) checkAgainstRecord(ctx context.Context, untrusted bool, record []byte, password string) (bool, error) {
+	if untrusted {
 		select {
-		case a.outside <- struct{}{}:
-			defer func() { <-a.outside }()
+		case a.untrustedSlots <- struct{}{}:
+			defer func() { <-a.untrustedSlots }()
 		default:
-			return false, ErrBusy
+			return false, ErrHasherBusy
 		}
 	}
 	if len(record) == 0 {
-		record = a.nobody
+		record = a.dummyRecord
 	}
-	return a.cfg.Hasher.Check(ctx, record, password)
+	return a.cfg.Hasher.VerifyPassword(ctx, record, password)
 }
 
-// verdictKey names the guess of one caller against one version of an account, so that a changed
+// guessCacheKey names the guess of one caller against one version of an account, so that a changed
 // password or a removed account makes it void.
-func (a *Accounts) verdictKey(who string, person circlestate.Account, password string) [32]byte {
-	m := hmac.New(sha256.New, a.secret[:])
-	for _, s := range []string{who, string(person.ID), password} {
+func (a *Authenticator) guessCacheKey(caller string, user circlestate.Account, password string) [32]byte {
+	m := hmac.New(sha256.New, a.guessCacheSecret[:])
+	for _, s := range []string{caller, string(user.ID), password} {
 		m.Write(binary.BigEndian.AppendUint64(nil, uint64(len(s))))
 		m.Write([]byte(s))
 	}
-	m.Write(binary.BigEndian.AppendUint64(nil, person.Version))
+	m.Write(binary.BigEndian.AppendUint64(nil, user.Version))
 	return [32]byte(m.Sum(nil))
 }
 
-func (a *Accounts) byName(name string) (person circlestate.Account, ok bool, err error) {
-	err = a.look(func(v circlestate.View) { person, ok = v.AccountByName(name) })
-	return person, ok, err
+func (a *Authenticator) accountByLogin(name string) (user circlestate.Account, ok bool, err error) {
+	err = a.readCircleState(func(v circlestate.View) { user, ok = v.AccountByName(name) })
+	return user, ok, err
 }
 
-func (a *Accounts) search(typed string) (person circlestate.Account, ok bool, err error) {
-	err = a.look(func(v circlestate.View) { person, ok = search(v, typed, a.spelled.spell) })
-	return person, ok, err
+func (a *Authenticator) searchByName(typed string) (user circlestate.Account, ok bool, err error) {
+	err = a.readCircleState(func(v circlestate.View) { user, ok = fuzzyFindAccount(v, typed, a.spellingCache.get) })
+	return user, ok, err
 }
 
-func (a *Accounts) byID(id ident.AccountID) (person circlestate.Account, err error) {
+func (a *Authenticator) accountByID(id ident.AccountID) (user circlestate.Account, err error) {
 	var ok bool
-	err = a.look(func(v circlestate.View) { person, ok = v.Account(id) })
-	if err == nil && (!ok || person.Removed) {
-		err = ErrUnknown
+	err = a.readCircleState(func(v circlestate.View) { user, ok = v.Account(id) })
+	if err == nil && (!ok || user.Removed) {
+		err = ErrUnknownAccount
 	}
-	return person, err
+	return user, err
 }
 
-// look takes nothing from a view that met a damaged record.
-func (a *Accounts) look(fn func(circlestate.View)) error {
-	err := a.cfg.Directory.Directory(func(v circlestate.View) error {
+// readCircleState takes nothing from a view that met a damaged record.
+func (a *Authenticator) readCircleState(fn func(circlestate.View)) error {
+	err := a.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		fn(v)
 		return v.Err()
 	})

@@ -12,93 +12,93 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func TestLogin(t *testing.T) {
-	w := newWorld(t)
-	a := w.at(1)
-	token, s, err := a.Login(t.Context(), " Hen2 ", password)
-	if err != nil || s.Account != w.keepers[1].ID || s.Name != "hen2" {
+func TestLogin_AcceptsOnlyMatchingCredentials(t *testing.T) {
+	w := newTestEnv(t)
+	a := w.authenticatorOnBox(1)
+	token, s, err := a.Login(t.Context(), " Hen2 ", testPassword)
+	if err != nil || s.Account != w.keepers[1].ID || s.LoginName != "hen2" {
 		t.Fatalf("got %+v, %v", s, err)
 	}
-	s.Mark = "" // it comes with the token alone
-	if again, err := a.Verify(token); err != nil || again != s {
+	s.KnownBrowserToken = "" // it comes with the token alone
+	if again, err := a.VerifySession(token); err != nil || again != s {
 		t.Errorf("got %+v, %v, want %+v", again, err, s)
 	}
 	for name, try := range map[string][2]string{
 		"wrong password":    {"hen2", "three brown ducks"},
 		"no password":       {"hen2", ""},
-		"unknown name":      {"duck", password},
-		"no name":           {"", password},
-		"endless password":  {"hen2", strings.Repeat("x", maxPassword+1)},
-		"name with a slash": {"hen2/", password},
+		"unknown name":      {"duck", testPassword},
+		"no name":           {"", testPassword},
+		"endless password":  {"hen2", strings.Repeat("x", maxPasswordBytes+1)},
+		"name with a slash": {"hen2/", testPassword},
 	} {
-		if _, _, err := a.Login(t.Context(), try[0], try[1]); !errors.Is(err, ErrWrong) {
+		if _, _, err := a.Login(t.Context(), try[0], try[1]); !errors.Is(err, ErrWrongCredentials) {
 			t.Errorf("%s: got %v, want ErrWrong", name, err)
 		}
 	}
 }
 
-func TestLoginWithoutAPasswordSetIsRefused(t *testing.T) {
-	w := newWorld(t)
-	person := w.account("hen2")
-	person.Password = nil
-	w.do(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: person, If: person.Version}})
-	if _, _, err := w.at(1).Login(t.Context(), "hen2", ""); !errors.Is(err, ErrWrong) {
+func TestLogin_RejectsAccountWithoutPassword(t *testing.T) {
+	w := newTestEnv(t)
+	user := w.accountByLogin("hen2")
+	user.Password = nil
+	w.applyCommand(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: user, IfVersion: user.Version}})
+	if _, _, err := w.authenticatorOnBox(1).Login(t.Context(), "hen2", ""); !errors.Is(err, ErrWrongCredentials) {
 		t.Errorf("got %v, want ErrWrong", err)
 	}
 }
 
 // An unknown name takes a hash, like a known one: it is counted, and waits for a slot.
-func TestAnUnknownAccountCostsTheSame(t *testing.T) {
-	w := newWorld(t)
-	a := w.at(1)
+func TestLogin_UnknownAccountCostsSameHash(t *testing.T) {
+	w := newTestEnv(t)
+	a := w.authenticatorOnBox(1)
 	for _, name := range []string{"hen1", "nobody"} {
 		synctest.Test(t, func(t *testing.T) {
-			a := w.at(1)
-			a.cfg.Hasher = quick()
-			a.cfg.Hasher.slots <- struct{}{}
-			a.cfg.Hasher.slots <- struct{}{}
+			a := w.authenticatorOnBox(1)
+			a.cfg.Hasher = newFastHasher()
+			a.cfg.Hasher.runSlots <- struct{}{}
+			a.cfg.Hasher.runSlots <- struct{}{}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if _, _, err := a.Login(ctx, name, "a wrong password"); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("%s: got %v without waiting for a slot", name, err)
 			}
-			<-a.cfg.Hasher.slots // the hash that nobody waits for ends too
-			<-a.cfg.Hasher.slots
+			<-a.cfg.Hasher.runSlots // the hash that nobody waits for ends too
+			<-a.cfg.Hasher.runSlots
 		})
 	}
-	r, err := decodePassword(a.nobody)
-	real, err2 := decodePassword(w.account("hen1").Password)
-	if err != nil || err2 != nil || r.KDF.Passes != real.KDF.Passes || r.KDF.Memory != real.KDF.Memory {
+	r, err := decodePasswordRecord(a.dummyRecord)
+	real, err2 := decodePasswordRecord(w.accountByLogin("hen1").Password)
+	if err != nil || err2 != nil || r.KDF.Passes != real.KDF.Passes || r.KDF.MemoryKiB != real.KDF.MemoryKiB {
 		t.Errorf("the record for nobody costs otherwise: %v %v", err, err2)
 	}
 }
 
-func TestADirectoryThatCannotBeReadIsNoWrongPassword(t *testing.T) {
-	w := newWorld(t)
-	a := w.at(1)
-	token, _, err := a.Login(t.Context(), "hen1", password)
+func TestLogin_UnreadableCircleStateIsNotWrongPassword(t *testing.T) {
+	w := newTestEnv(t)
+	a := w.authenticatorOnBox(1)
+	token, _, err := a.Login(t.Context(), "hen1", testPassword)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.damaged = true
-	_, _, err = a.Login(t.Context(), "hen1", password)
-	_, verr := a.Verify(token)
-	if err == nil || errors.Is(err, ErrWrong) || verr == nil || errors.Is(verr, ErrSession) {
+	w.stateUnreadable = true
+	_, _, err = a.Login(t.Context(), "hen1", testPassword)
+	_, verr := a.VerifySession(token)
+	if err == nil || errors.Is(err, ErrWrongCredentials) || verr == nil || errors.Is(verr, ErrInvalidSession) {
 		t.Errorf("login: %v; verify: %v", err, verr)
 	}
-	if _, ok := letIn(a.CheckPassword(t.Context(), "hen1", password)); ok {
+	if _, ok := accountIfAccepted(a.CheckPassword(t.Context(), "hen1", testPassword)); ok {
 		t.Error("a password was accepted blindly")
 	}
 }
 
 // A program that opens many connections sends the right password on all of them.
-func TestRequestsSideBySideCountAsOneGuess(t *testing.T) {
-	w := newWorld(t)
-	a := w.at(1)
+func TestCheckPassword_ConcurrentRequestsCountAsOneGuess(t *testing.T) {
+	w := newTestEnv(t)
+	a := w.authenticatorOnBox(1)
 	var wg sync.WaitGroup
 	for range 30 {
 		wg.Go(func() {
-			if id, ok := letIn(a.CheckPassword(t.Context(), "hen1", password)); !ok || id != w.keepers[0].ID {
+			if id, ok := accountIfAccepted(a.CheckPassword(t.Context(), "hen1", testPassword)); !ok || id != w.keepers[0].ID {
 				t.Error("the right password was refused")
 			}
 		})
@@ -106,69 +106,69 @@ func TestRequestsSideBySideCountAsOneGuess(t *testing.T) {
 	wg.Wait()
 }
 
-func TestOnlyTheFirstUseOfAPasswordIsHashed(t *testing.T) {
-	w := newWorld(t)
-	a := w.at(1)
+func TestCheckPassword_HashesOnlyFirstUse(t *testing.T) {
+	w := newTestEnv(t)
+	a := w.authenticatorOnBox(1)
 	check := func(password string) bool {
-		_, ok := letIn(a.CheckPassword(t.Context(), "hen1", password))
+		_, ok := accountIfAccepted(a.CheckPassword(t.Context(), "hen1", password))
 		return ok
 	}
-	if !check(password) || check("an old password") {
+	if !check(testPassword) || check("an old password") {
 		t.Fatal("wrong verdict")
 	}
-	for range atOnce {
-		a.cfg.Hasher.slots <- struct{}{} // a hash would wait for ever now
+	for range maxConcurrentHashes {
+		a.cfg.Hasher.runSlots <- struct{}{} // a hash would wait for ever now
 	}
-	if !check(password) || check("an old password") {
+	if !check(testPassword) || check("an old password") {
 		t.Fatal("wrong verdict from memory")
 	}
-	for range atOnce {
-		<-a.cfg.Hasher.slots
+	for range maxConcurrentHashes {
+		<-a.cfg.Hasher.runSlots
 	}
-	put, err := a.ChangePassword(t.Context(), w.keepers[0].ID, password, "four white hens")
+	put, err := a.ChangePassword(t.Context(), w.keepers[0].ID, testPassword, "four white hens")
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(circlestate.Command{PutAccount: &put})
-	if check(password) || !check("four white hens") {
+	w.applyCommand(circlestate.Command{PutAccount: &put})
+	if check(testPassword) || !check("four white hens") {
 		t.Error("the memory outlived a change of the password")
 	}
 }
 
 // A phone that was not told of the new password repeats the old one all night.
-func TestARepeatedWrongPasswordLocksNobodyOut(t *testing.T) {
-	w := newWorld(t)
-	a := w.at(1)
+func TestCheckPassword_RepeatedWrongPasswordDoesNotLockOut(t *testing.T) {
+	w := newTestEnv(t)
+	a := w.authenticatorOnBox(1)
 	for range 500 {
-		a.CheckPassword(from(t, "192.168.1.7"), "hen1", "an old password")
-		w.pass(time.Minute)
+		a.CheckPassword(contextFromAddr(t, "192.168.1.7"), "hen1", "an old password")
+		w.advanceClock(time.Minute)
 	}
-	if _, _, err := a.Login(from(t, "192.168.1.7"), "hen1", password); err != nil {
+	if _, _, err := a.Login(contextFromAddr(t, "192.168.1.7"), "hen1", testPassword); err != nil {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestVerdictsAreBounded(t *testing.T) {
+func TestGuessCache_EvictsAndExpires(t *testing.T) {
 	now := time.Unix(0, 0)
-	v := newVerdicts(func() time.Time { return now })
-	for i := range 4 * maxVerdicts {
+	v := newGuessCache(func() time.Time { return now })
+	for i := range 4 * maxCachedGuesses {
 		now = now.Add(time.Millisecond)
 		v.put([32]byte{byte(i), byte(i >> 8)}, false)
 	}
-	if len(v.list) != maxVerdicts {
-		t.Errorf("%d verdicts, want %d", len(v.list), maxVerdicts)
+	if len(v.entries) != maxCachedGuesses {
+		t.Errorf("%d verdicts, want %d", len(v.entries), maxCachedGuesses)
 	}
-	last := [32]byte{byte((4*maxVerdicts - 1) & 255), byte((4*maxVerdicts - 1) >> 8)}
+	last := [32]byte{byte((4*maxCachedGuesses - 1) & 255), byte((4*maxCachedGuesses - 1) >> 8)}
 	if _, ok := v.get(last); !ok {
 		t.Error("the newest was dropped")
 	}
-	now = now.Add(wrongFor)
+	now = now.Add(wrongGuessTTL)
 	if _, ok := v.get(last); ok {
 		t.Error("an old verdict still holds")
 	}
 }
 
-func TestNewRefusesAnIncompleteConfig(t *testing.T) {
+func TestNew_RejectsIncompleteConfig(t *testing.T) {
 	if _, err := New(Config{}); err == nil {
 		t.Error("accepted")
 	}

@@ -13,41 +13,41 @@ import (
 // NewAccount draws an ID and makes the record of a person with a login name and a
 // password, which are checked by the rules of this package.
 func (h *Hasher) NewAccount(ctx context.Context, name, fullName, password string) (circlestate.Account, error) {
-	if err := CheckName(name); err != nil {
+	if err := CheckLoginName(name); err != nil {
 		return circlestate.Account{}, err
 	}
 	if err := CheckNewPassword(name, password); err != nil {
 		return circlestate.Account{}, err
 	}
-	record, err := h.Password(ctx, password)
+	record, err := h.HashPassword(ctx, password)
 	if err != nil {
 		return circlestate.Account{}, err
 	}
-	return circlestate.Account{ID: ident.NewAccountID(), Name: name, FullName: roster.CleanName(fullName), Password: record}, nil
+	return circlestate.Account{ID: ident.NewAccountID(), Name: name, FullName: roster.NormalizeName(fullName), Password: record}, nil
 }
 
 // NewKeeperAccount is NewAccount with a keeper's key, sealed with the password.
 func (h *Hasher) NewKeeperAccount(ctx context.Context, name, fullName, password string) (circlestate.Account, error) {
-	person, err := h.NewAccount(ctx, name, fullName, password)
+	user, err := h.NewAccount(ctx, name, fullName, password)
 	if err != nil {
 		return circlestate.Account{}, err
 	}
-	person.KeeperKey, person.SealedKey, err = h.NewKeeper(ctx, password)
-	return person, err
+	user.KeeperKey, user.SealedKey, err = h.NewKeeperKey(ctx, password)
+	return user, err
 }
 
 // ChangePassword checks the old password and makes the change that sets the new
 // one, seals the keeper's key with it, and ends all sessions. The caller proposes it.
-func (a *Accounts) ChangePassword(ctx context.Context, id ident.AccountID, old, password string) (circlestate.PutAccount, error) {
-	person, err := a.checkID(ctx, id, old)
+func (a *Authenticator) ChangePassword(ctx context.Context, id ident.AccountID, old, password string) (circlestate.PutAccount, error) {
+	user, err := a.checkPasswordByID(ctx, id, old)
 	if err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	change, err := a.withPassword(ctx, person, password)
-	if err != nil || len(person.SealedKey) == 0 {
+	change, err := a.buildPasswordChange(ctx, user, password)
+	if err != nil || len(user.SealedKey) == 0 {
 		return change, err // without a key, or with a new one
 	}
-	change.Account.SealedKey, err = a.cfg.Hasher.Reseal(ctx, person.SealedKey, old, password)
+	change.Account.SealedKey, err = a.cfg.Hasher.ReencryptKeeperKey(ctx, user.SealedKey, old, password)
 	if err != nil {
 		return circlestate.PutAccount{}, fmt.Errorf("account: seal the keeper's key again: %w", err)
 	}
@@ -57,84 +57,84 @@ func (a *Accounts) ChangePassword(ctx context.Context, id ident.AccountID, old, 
 // ResetPassword makes the change that sets a password without the old one, after a
 // keeper or presence at the box proved the person. The sealed key is lost with the
 // old password; who keeps no box at the moment gets a new one.
-func (a *Accounts) ResetPassword(ctx context.Context, id ident.AccountID, password string) (circlestate.PutAccount, error) {
-	person, err := a.byID(id)
+func (a *Authenticator) ResetPassword(ctx context.Context, id ident.AccountID, password string) (circlestate.PutAccount, error) {
+	user, err := a.accountByID(id)
 	if err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	person.SealedKey = nil
-	return a.withPassword(ctx, person, password)
+	user.SealedKey = nil
+	return a.buildPasswordChange(ctx, user, password)
 }
 
-func (a *Accounts) withPassword(ctx context.Context, person circlestate.Account, password string) (circlestate.PutAccount, error) {
-	if err := CheckNewPassword(person.Name, password); err != nil {
+func (a *Authenticator) buildPasswordChange(ctx context.Context, user circlestate.Account, password string) (circlestate.PutAccount, error) {
+	if err := CheckNewPassword(user.Name, password); err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	record, err := a.cfg.Hasher.Password(ctx, password)
+	record, err := a.cfg.Hasher.HashPassword(ctx, password)
 	if err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	person.Password = record
-	person.Epoch++
-	if err := a.renewKey(ctx, &person, password); err != nil {
+	user.Password = record
+	user.SessionEpoch++
+	if err := a.ensureKeeperKey(ctx, &user, password); err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	return circlestate.PutAccount{Account: person, If: person.Version}, nil
+	return circlestate.PutAccount{Account: user, IfVersion: user.Version}, nil
 }
 
-// renewKey gives a person without a sealed key one, for the box that they may bring
+// ensureKeeperKey gives a person without a sealed key one, for the box that they may bring
 // one day; unless they keep a box now, whose roster knows them by the lost one.
-func (a *Accounts) renewKey(ctx context.Context, person *circlestate.Account, password string) (err error) {
-	if len(person.SealedKey) > 0 {
+func (a *Authenticator) ensureKeeperKey(ctx context.Context, user *circlestate.Account, password string) (err error) {
+	if len(user.SealedKey) > 0 {
 		return nil
 	}
-	keeps := false
-	err = a.look(func(v circlestate.View) {
+	isKeeper := false
+	err = a.readCircleState(func(v circlestate.View) {
 		if r := v.Roster(); r != nil {
-			_, keeps = r.KeeperKey(person.ID)
+			_, isKeeper = r.KeeperKey(user.ID)
 		}
 	})
-	if err == nil && !keeps {
-		person.KeeperKey, person.SealedKey, err = a.cfg.Hasher.NewKeeper(ctx, password)
+	if err == nil && !isKeeper {
+		user.KeeperKey, user.SealedKey, err = a.cfg.Hasher.NewKeeperKey(ctx, password)
 	}
 	return err
 }
 
-// EndSessions makes the change that ends all sessions of an account, at every box.
-func (a *Accounts) EndSessions(id ident.AccountID) (circlestate.PutAccount, error) {
-	person, err := a.byID(id)
+// EndAllSessions makes the change that ends all sessions of an account, at every box.
+func (a *Authenticator) EndAllSessions(id ident.AccountID) (circlestate.PutAccount, error) {
+	user, err := a.accountByID(id)
 	if err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	person.Epoch++
-	return circlestate.PutAccount{Account: person, If: person.Version}, nil
+	user.SessionEpoch++
+	return circlestate.PutAccount{Account: user, IfVersion: user.Version}, nil
 }
 
-// KeeperKey opens the keeper's key of an account, to sign one thing. Guesses are
+// UnlockKeeperKey opens the keeper's key of an account, to sign one thing. Guesses are
 // counted as those of Login are.
-func (a *Accounts) KeeperKey(ctx context.Context, id ident.AccountID, password string) (ident.Key, error) {
-	person, err := a.checkID(ctx, id, password)
+func (a *Authenticator) UnlockKeeperKey(ctx context.Context, id ident.AccountID, password string) (ident.Key, error) {
+	user, err := a.checkPasswordByID(ctx, id, password)
 	if err != nil {
 		return ident.Key{}, err
 	}
-	if len(person.SealedKey) == 0 {
-		return ident.Key{}, ErrNotKeeper
+	if len(user.SealedKey) == 0 {
+		return ident.Key{}, ErrNoKeeperKey
 	}
-	key, err := a.cfg.Hasher.OpenKeeper(ctx, person.SealedKey, password)
-	if err == nil && !key.Public().Equal(ed25519.PublicKey(person.KeeperKey)) {
-		return ident.Key{}, ErrRecord
+	key, err := a.cfg.Hasher.DecryptKeeperKey(ctx, user.SealedKey, password)
+	if err == nil && !key.Public().Equal(ed25519.PublicKey(user.KeeperKey)) {
+		return ident.Key{}, ErrInvalidRecord
 	}
 	return key, err
 }
 
-// checkID checks the own password of an account that is known by its ID.
-func (a *Accounts) checkID(ctx context.Context, id ident.AccountID, password string) (circlestate.Account, error) {
-	person, err := a.byID(id)
+// checkPasswordByID checks the own password of an account that is known by its ID.
+func (a *Authenticator) checkPasswordByID(ctx context.Context, id ident.AccountID, password string) (circlestate.Account, error) {
+	user, err := a.accountByID(id)
 	if err != nil {
 		return circlestate.Account{}, err
 	}
-	if person, err = a.checkOne(ctx, person.Name, password); err == nil {
-		a.cfg.Seen(id)
+	if user, err = a.checkAccountPassword(ctx, user.Name, password); err == nil {
+		a.cfg.OnUserActivity(id)
 	}
-	return person, err
+	return user, err
 }

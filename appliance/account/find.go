@@ -10,39 +10,39 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Find returns the account that a person means by what they typed to log in: the login name,
+// FindByName returns the account that a person means by what they typed to log in: the login name,
 // or their own name in any way in which people write it, as long as it is only theirs.
-func Find(v circlestate.View, typed string) (circlestate.Account, bool) {
-	if a, ok := v.AccountByName(CleanName(typed)); ok {
+func FindByName(v circlestate.View, typed string) (circlestate.Account, bool) {
+	if a, ok := v.AccountByName(NormalizeLoginName(typed)); ok {
 		return a, true
 	}
-	return search(v, typed, spellingsOf)
+	return fuzzyFindAccount(v, typed, spellingsOf)
 }
 
-// search finds an account by the name of its person. Those whom it suits best count, and
+// fuzzyFindAccount finds an account by the name of its person. Those whom it suits best count, and
 // of two it is neither's. spell is spellingsOf, or remembers what that said.
-func search(v circlestate.View, typed string, spell func(string) spellings) (found circlestate.Account, ok bool) {
+func fuzzyFindAccount(v circlestate.View, typed string, spell func(string) nameSpellings) (found circlestate.Account, ok bool) {
 	if !utf8.ValidString(typed) { // from a program that is older than UTF-8
-		for _, reading := range readings(typed) {
-			if found, ok = search(v, strings.ToValidUTF8(reading, ""), spell); ok {
+		for _, decoded := range candidateDecodings(typed) {
+			if found, ok = fuzzyFindAccount(v, strings.ToValidUTF8(decoded, ""), spell); ok {
 				break
 			}
 		}
 		return found, ok
 	}
-	t, best := spellingsOf(bare(typed)), 0
+	t, best := spellingsOf(stripDomain(typed)), 0
 	for _, a := range v.Accounts() {
 		if a.Removed {
 			continue
 		}
-		n := max(t.suits(spell(a.FullName)), t.suits(spell(a.Name)))
+		n := max(t.matchScore(spell(a.FullName)), t.matchScore(spell(a.Name)))
 		if n == 0 || n < best {
 			continue
 		}
 		found, ok, best = a, n > best, n
 	}
-	if name, titled := untitled(typed); titled && best == 0 {
-		return search(v, name, spell)
+	if name, hadTitle := stripTitles(typed); hadTitle && best == 0 {
+		return fuzzyFindAccount(v, name, spell)
 	}
 	if !ok {
 		return circlestate.Account{}, false
@@ -50,19 +50,19 @@ func search(v circlestate.View, typed string, spell func(string) spellings) (fou
 	return found, true
 }
 
-// untitled drops what people put before their name: "Frau Dr. Kern" is Kern.
-func untitled(typed string) (name string, titled bool) {
+// stripTitles drops what people put before their name: "Frau Dr. Kern" is Kern.
+func stripTitles(typed string) (name string, hadTitle bool) {
 	titles := []string{"mr", "mrs", "ms", "miss", "dr", "prof", "herr", "frau"}
 	words := strings.Fields(typed)
 	for len(words) > 1 && slices.Contains(titles, strings.ToLower(strings.TrimSuffix(words[0], "."))) {
-		words, titled = words[1:], true
+		words, hadTitle = words[1:], true
 	}
-	return strings.Join(words, " "), titled
+	return strings.Join(words, " "), hadTitle
 }
 
-// bare drops what browsers and Windows put around a name: ADDRESS\name, name@address.
-func bare(typed string) string {
-	typed = strings.TrimSpace(readable(typed))
+// stripDomain drops what browsers and Windows put around a name: ADDRESS\name, name@address.
+func stripDomain(typed string) string {
+	typed = strings.TrimSpace(toUTF8(typed))
 	typed = typed[strings.LastIndexByte(typed, '\\')+1:]
 	if i := strings.IndexByte(typed, '@'); i > 0 {
 		typed = typed[:i]
@@ -73,101 +73,101 @@ func bare(typed string) string {
 	return typed
 }
 
-// spellings are the words of a name as it is written, in letters, in letters with umlauts
+// nameSpellings are the words of a name as it is written, in letters, in letters with umlauts
 // written out, and in those that tell no habits of spelling apart.
-type spellings [4][]string
+type nameSpellings [4][]string
 
-func spellingsOf(name string) spellings {
-	words := translit.Words(name)
-	return spellings{translit.Plain(name), words, translit.WithUmlauts(name), loosely(words)}
+func spellingsOf(name string) nameSpellings {
+	words := translit.ASCIIWords(name)
+	return nameSpellings{translit.OriginalWords(name), words, translit.ExpandedUmlautWords(name), foldSpellings(words)}
 }
 
-// habits are ways to spell the same sound: Sergey, Sergei and Sergej, Jörg, Joerg and Jorg.
-var habits = strings.NewReplacer("ae", "a", "oe", "o", "ue", "u", "aa", "a", "kh", "h", "ks", "x", "ph", "f", "ou", "u", "y", "i", "j", "i", "w", "v")
+// spellingVariants are ways to spell the same sound: Sergey, Sergei and Sergej, Jörg, Joerg and Jorg.
+var spellingVariants = strings.NewReplacer("ae", "a", "oe", "o", "ue", "u", "aa", "a", "kh", "h", "ks", "x", "ph", "f", "ou", "u", "y", "i", "j", "i", "w", "v")
 
-func loosely(words []string) (loose []string) {
+func foldSpellings(words []string) (loose []string) {
 	for _, w := range words {
-		loose = append(loose, string(slices.Compact([]byte(habits.Replace(w)))))
+		loose = append(loose, string(slices.Compact([]byte(spellingVariants.Replace(w)))))
 	}
 	return loose
 }
 
-// suits tells how surely somebody who types t means the person of that name: 0 is not at
+// matchScore tells how surely somebody who types t means the person of that name: 0 is not at
 // all. A whole name goes before a part of one, and an exact way to write it before a loose one.
-func (t spellings) suits(name spellings) int {
+func (t nameSpellings) matchScore(name nameSpellings) int {
 	last := len(t) - 1
 	for i := range last {
-		if whole(t[i], name[i]) || i > 0 && whole(t[1], name[i]) {
+		if matchesWholeName(t[i], name[i]) || i > 0 && matchesWholeName(t[1], name[i]) {
 			return 4
 		}
 	}
 	for i := range last {
-		if part(t[i], name[i]) || i > 0 && part(t[1], name[i]) {
+		if matchesPartOfName(t[i], name[i]) || i > 0 && matchesPartOfName(t[1], name[i]) {
 			return 3
 		}
 	}
 	switch {
-	case whole(t[last], name[last]):
+	case matchesWholeName(t[last], name[last]):
 		return 2
-	case part(t[last], name[last]):
+	case matchesPartOfName(t[last], name[last]):
 		return 1
 	}
 	return 0
 }
 
-// whole reports whether two names are the same but for what parts their words.
-func whole(typed, name []string) bool {
+// matchesWholeName reports whether two names are the same but for what parts their words.
+func matchesWholeName(typed, name []string) bool {
 	return len(typed) > 0 && strings.Join(typed, "") == strings.Join(name, "")
 }
 
-// part reports whether all that was typed are words of a name, in any order, some perhaps
+// matchesPartOfName reports whether all that was typed are words of a name, in any order, some perhaps
 // as a first letter or without a space between them.
-func part(typed, name []string) bool {
-	known := false
+func matchesPartOfName(typed, name []string) bool {
+	matchedWord := false
 	for _, w := range typed {
 		initial := len(w) == 1 && slices.ContainsFunc(name, func(n string) bool { return strings.HasPrefix(n, w) })
 		switch {
-		case len(w) > 1 && within(w, name), slices.Contains(name, w):
-			known = true
+		case len(w) > 1 && isConcatenationOf(w, name), slices.Contains(name, w):
+			matchedWord = true
 		case !initial:
 			return false
 		}
 	}
-	return known
+	return matchedWord
 }
 
-// within reports whether a word is made of words of a name, in their order.
-func within(w string, name []string) bool {
+// isConcatenationOf reports whether a word is made of words of a name, in their order.
+func isConcatenationOf(w string, name []string) bool {
 	if w == "" {
 		return true
 	}
 	for i, n := range name {
-		if rest, ok := strings.CutPrefix(w, n); ok && n != "" && within(rest, name[i+1:]) {
+		if rest, ok := strings.CutPrefix(w, n); ok && n != "" && isConcatenationOf(rest, name[i+1:]) {
 			return true
 		}
 	}
 	return false
 }
 
-// memory spares the work of spelling the same names at each login.
-type memory struct {
-	mu    sync.Mutex // guards names
-	names map[string]spellings
+// spellingCache spares the work of spelling the same names at each login.
+type spellingCache struct {
+	mu      sync.Mutex // guards names
+	entries map[string]nameSpellings
 }
 
-// maxSpelled bounds a memory: two names of each account, and some that changed.
-const maxSpelled = 3 * circlestate.MaxAccounts
+// maxCachedSpellings bounds a memory: two names of each account, and some that changed.
+const maxCachedSpellings = 3 * circlestate.MaxAccounts
 
-func (m *memory) spell(name string) spellings {
+func (m *spellingCache) get(name string) nameSpellings {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s, ok := m.names[name]
+	s, ok := m.entries[name]
 	if !ok {
-		if m.names == nil || len(m.names) >= maxSpelled {
-			m.names = map[string]spellings{}
+		if m.entries == nil || len(m.entries) >= maxCachedSpellings {
+			m.entries = map[string]nameSpellings{}
 		}
 		s = spellingsOf(name)
-		m.names[name] = s
+		m.entries[name] = s
 	}
 	return s
 }

@@ -13,22 +13,22 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// called adds people with a login name and a name of their own.
-func (w *world) called(names ...[2]string) {
+// addUsers adds people with a login name and a name of their own.
+func (w *testEnv) addUsers(names ...[2]string) {
 	w.t.Helper()
 	for _, n := range names {
-		person, err := w.hasher.NewAccount(w.t.Context(), n[0], n[1], password)
+		user, err := w.hasher.NewAccount(w.t.Context(), n[0], n[1], testPassword)
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		w.do(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: person}})
+		w.applyCommand(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: user}})
 	}
 }
 
-// TestEveryWayToWriteOnesNameLeadsIn: as long as it is only theirs.
-func TestEveryWayToWriteOnesNameLeadsIn(t *testing.T) {
-	w := newWorld(t)
-	w.called([2]string{"anna.kern", "Anna Kern"}, [2]string{"anna-lena.weiss", "Anna-Lena Weiß"}, [2]string{"zoe.muller", "Zoë Müller"},
+// TestFindByName_AcceptsUnambiguousSpellings: as long as it is only theirs.
+func TestFindByName_AcceptsUnambiguousSpellings(t *testing.T) {
+	w := newTestEnv(t)
+	w.addUsers([2]string{"anna.kern", "Anna Kern"}, [2]string{"anna-lena.weiss", "Anna-Lena Weiß"}, [2]string{"zoe.muller", "Zoë Müller"},
 		[2]string{"sergey.petrov", "Сергей Петров"}, [2]string{"wang.xiaoming", "王小明"}, [2]string{"golden.colt", "🐔"}, [2]string{"lu", "Łukasz Joerg Żak"},
 		[2]string{"tom", "Thomas Berg"}, [2]string{"tom.berg", "Tom Berg"})
 	for want, typed := range map[string][]string{
@@ -45,51 +45,51 @@ func TestEveryWayToWriteOnesNameLeadsIn(t *testing.T) {
 	} {
 		for _, name := range typed {
 			var got circlestate.Account
-			w.look(func(v circlestate.View) { got, _ = Find(v, name) })
+			w.readCircleState(func(v circlestate.View) { got, _ = FindByName(v, name) })
 			if got.Name != want {
 				t.Errorf("%q is taken for %q, want %q", name, got.Name, want)
 			}
 		}
 	}
-	a := w.at(1)
-	if _, s, err := a.Login(t.Context(), "Zoe Mueller", password); err != nil || s.Name != "zoe.muller" {
+	a := w.authenticatorOnBox(1)
+	if _, s, err := a.Login(t.Context(), "Zoe Mueller", testPassword); err != nil || s.LoginName != "zoe.muller" {
 		t.Errorf("got %+v, %v", s, err)
 	}
-	if id, ok := letIn(a.CheckPassword(t.Context(), "Kern", password)); !ok || id != w.account("anna.kern").ID {
+	if id, ok := accountIfAccepted(a.CheckPassword(t.Context(), "Kern", testPassword)); !ok || id != w.accountByLogin("anna.kern").ID {
 		t.Error("a program is refused that has the person's name")
 	}
-	_, device := w.addDevice("anna.kern", "Phone")
-	if id, ok := letIn(a.CheckPassword(t.Context(), "Anna Kern", device)); !ok || id != w.account("anna.kern").ID {
+	_, device := w.addAppPassword("anna.kern", "Phone")
+	if id, ok := accountIfAccepted(a.CheckPassword(t.Context(), "Anna Kern", device)); !ok || id != w.accountByLogin("anna.kern").ID {
 		t.Error("so is one with a password of its own")
 	}
-	if _, _, err := a.Login(t.Context(), "Anna", password); !errors.Is(err, ErrWrong) {
+	if _, _, err := a.Login(t.Context(), "Anna", testPassword); !errors.Is(err, ErrWrongCredentials) {
 		t.Errorf("a name of two people: got %v, want ErrWrong", err)
 	}
 }
 
-// TestSpellingsBuyNoGuesses: they count by the account.
-func TestSpellingsBuyNoGuesses(t *testing.T) {
-	w := newWorld(t)
-	w.called([2]string{"anna.kern", "Anna Kern"})
-	a := w.at(1)
-	for about, names := range map[string][]string{
+// TestThrottle_CountsAllSpellingsOfName: they count by the account.
+func TestThrottle_CountsAllSpellingsOfName(t *testing.T) {
+	w := newTestEnv(t)
+	w.addUsers([2]string{"anna.kern", "Anna Kern"})
+	a := w.authenticatorOnBox(1)
+	for name, names := range map[string][]string{
 		"an account": {"anna.kern", "Anna", "Kern", "Anna Kern", "kern anna", "annakern", "ANNA"},
 		"nobody":     {"ben.berg", "Ben Berg", "BEN BERG", "benberg", "ben-berg", "Ben.Berg", " ben_berg"},
 	} {
-		n := looked(t, 1000, func(i int) error {
-			_, _, err := a.Login(from(t, "203.0.113.5"), names[i%len(names)], fmt.Sprint("guess ", i))
+		n := countHashedGuesses(t, 1000, func(i int) error {
+			_, _, err := a.Login(contextFromAddr(t, "203.0.113.5"), names[i%len(names)], fmt.Sprint("guess ", i))
 			return err
 		})
-		if n != freePerAccount {
-			t.Errorf("%s: %d guesses were hashed, want %d", about, n, freePerAccount)
+		if n != freeGuessesPerAccount {
+			t.Errorf("%s: %d guesses were hashed, want %d", name, n, freeGuessesPerAccount)
 		}
 	}
 }
 
-// TestPasswordsLeadInHoweverAProgramWritesThem: the same characters are the same password.
-func TestPasswordsLeadInHoweverAProgramWritesThem(t *testing.T) {
-	h := quick()
-	in := func(c encoding.Encoding, s string) string {
+// TestVerifyPassword_AcceptsOtherEncodings: the same characters are the same password.
+func TestVerifyPassword_AcceptsOtherEncodings(t *testing.T) {
+	h := newFastHasher()
+	encodeWith := func(c encoding.Encoding, s string) string {
 		s, err := c.NewEncoder().String(s)
 		if err != nil {
 			t.Fatal(err)
@@ -97,46 +97,46 @@ func TestPasswordsLeadInHoweverAProgramWritesThem(t *testing.T) {
 		return s
 	}
 	const german, chinese = "Grüße aus Köln", "红母鸡的密码是这个"
-	for about, tt := range map[string]struct{ set, typed string }{
+	for name, tt := range map[string]struct{ set, typed string }{
 		"on a Mac":                {german, norm.NFD.String(german)},
 		"set on a Mac":            {norm.NFD.String(german), german},
-		"in Latin-1":              {german, in(charmap.ISO8859_1, german)},
-		"in Windows-1252, with €": {"fünf €uro", in(charmap.Windows1252, "fünf €uro")},
-		"on an old Mac":           {german, in(charmap.Macintosh, german)},
-		"Polish Windows":          {"zażółć gęślą", in(charmap.Windows1250, "zażółć gęślą")},
-		"Russian Windows":         {"красная курица", in(charmap.Windows1251, "красная курица")},
-		"Turkish Windows":         {"ılık şeker", in(charmap.Windows1254, "ılık şeker")},
-		"Greek Windows":           {"καλημέρα γιαγιά", in(charmap.Windows1253, "καλημέρα γιαγιά")},
-		"a Russian terminal":      {"красная курица", in(charmap.CodePage866, "красная курица")},
-		"Chinese Windows":         {chinese, in(simplifiedchinese.GBK, chinese)},
+		"in Latin-1":              {german, encodeWith(charmap.ISO8859_1, german)},
+		"in Windows-1252, with €": {"fünf €uro", encodeWith(charmap.Windows1252, "fünf €uro")},
+		"on an old Mac":           {german, encodeWith(charmap.Macintosh, german)},
+		"Polish Windows":          {"zażółć gęślą", encodeWith(charmap.Windows1250, "zażółć gęślą")},
+		"Russian Windows":         {"красная курица", encodeWith(charmap.Windows1251, "красная курица")},
+		"Turkish Windows":         {"ılık şeker", encodeWith(charmap.Windows1254, "ılık şeker")},
+		"Greek Windows":           {"καλημέρα γιαγιά", encodeWith(charmap.Windows1253, "καλημέρα γιαγιά")},
+		"a Russian terminal":      {"красная курица", encodeWith(charmap.CodePage866, "красная курица")},
+		"Chinese Windows":         {chinese, encodeWith(simplifiedchinese.GBK, chinese)},
 		"made UTF-8 twice":        {german, "GrÃ¼ÃŸe aus KÃ¶ln"},
 		"in wide letters":         {"three hens", "ｔｈｒｅｅ　ｈｅｎｓ"},
 	} {
-		record, err := h.Password(t.Context(), tt.set)
+		record, err := h.HashPassword(t.Context(), tt.set)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if ok, err := h.Check(t.Context(), record, tt.typed); !ok || err != nil {
-			t.Errorf("%s: refused, %v", about, err)
+		if ok, err := h.VerifyPassword(t.Context(), record, tt.typed); !ok || err != nil {
+			t.Errorf("%s: refused, %v", name, err)
 		}
-		if ok, _ := h.Check(t.Context(), record, tt.typed+"x"); ok {
-			t.Errorf("%s: another one is let in", about)
+		if ok, _ := h.VerifyPassword(t.Context(), record, tt.typed+"x"); ok {
+			t.Errorf("%s: another one is let in", name)
 		}
-		_, sealed, err := h.NewKeeper(t.Context(), tt.set)
+		_, sealed, err := h.NewKeeperKey(t.Context(), tt.set)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := h.OpenKeeper(t.Context(), sealed, tt.typed); err != nil {
-			t.Errorf("%s: the key of a keeper: %v", about, err)
+		if _, err := h.DecryptKeeperKey(t.Context(), sealed, tt.typed); err != nil {
+			t.Errorf("%s: the key of a keeper: %v", name, err)
 		}
 	}
 }
 
-func TestATakenNameGetsANumber(t *testing.T) {
+func TestUnusedLoginName_AppendsNumber(t *testing.T) {
 	taken := map[string]bool{"anna.kern": true, "anna.kern2": true}
-	for person, want := range map[string]string{"Anna Kern": "anna.kern3", "Ben": "ben", "": ""} {
-		if got := FreeName(person, func(login string) bool { return taken[login] }); got != want {
-			t.Errorf("%q: got %q, want %q", person, got, want)
+	for fullName, want := range map[string]string{"Anna Kern": "anna.kern3", "Ben": "ben", "": ""} {
+		if got := UnusedLoginName(fullName, func(login string) bool { return taken[login] }); got != want {
+			t.Errorf("%q: got %q, want %q", fullName, got, want)
 		}
 	}
 }
@@ -145,11 +145,11 @@ func FuzzFind(f *testing.F) {
 	f.Add("Anna Kern", "kern")
 	f.Add("\xff", "a@\\")
 	f.Fuzz(func(t *testing.T, name, typed string) {
-		if s := SuggestName(name); s != "" && CheckName(s) != nil {
+		if s := SuggestLoginName(name); s != "" && CheckLoginName(s) != nil {
 			t.Errorf("%q gets the login name %q", name, s)
 		}
-		_ = spellingsOf(bare(typed)).suits(spellingsOf(name))
-		if len(readings(typed)) == 0 {
+		_ = spellingsOf(stripDomain(typed)).matchScore(spellingsOf(name))
+		if len(candidateDecodings(typed)) == 0 {
 			t.Errorf("%q has no reading", typed)
 		}
 	})

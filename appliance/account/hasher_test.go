@@ -12,16 +12,16 @@ import (
 	"redhen/provision/wire"
 )
 
-func TestPasswordRecords(t *testing.T) {
-	h := quick()
-	record, err := h.Password(t.Context(), "zwölf Hühner")
+func TestHasher_VerifiesPasswordRecords(t *testing.T) {
+	h := newFastHasher()
+	record, err := h.HashPassword(t.Context(), "zwölf Hühner")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if bytes.Contains(record, []byte("Hühner")) {
 		t.Error("the record holds the password")
 	}
-	again, err := h.Password(t.Context(), "zwölf Hühner")
+	again, err := h.HashPassword(t.Context(), "zwölf Hühner")
 	if err != nil || bytes.Equal(record, again) {
 		t.Error("two records of one password are the same")
 	}
@@ -34,126 +34,126 @@ func TestPasswordRecords(t *testing.T) {
 		"   ":                      false,
 		"":                         false,
 	} {
-		if got, err := h.Check(t.Context(), record, typed); got != want || err != nil {
+		if got, err := h.VerifyPassword(t.Context(), record, typed); got != want || err != nil {
 			t.Errorf("%q: got %v, %v", typed, got, err)
 		}
 	}
-	dearer := NewHasher(Cost{Passes: 2, Memory: 128})
-	if ok, err := dearer.Check(t.Context(), record, "zwölf Hühner"); !ok || err != nil {
+	costlier := NewHasher(HashCost{Passes: 2, MemoryKiB: 128})
+	if ok, err := costlier.VerifyPassword(t.Context(), record, "zwölf Hühner"); !ok || err != nil {
 		t.Errorf("an old record is not read: %v, %v", ok, err)
 	}
 }
 
 // What a box of the first release stored must be read for ever.
-func TestPasswordRecordIsGolden(t *testing.T) {
+func TestPasswordRecord_Golden(t *testing.T) {
 	const golden = "a3010102a401020218400301045000000000000000000000000000000000035820" +
 		"c84d1d86c6cf014783a7847683483263e485a5b01a3ca5a9befc1eca4fd9b9a2"
 	record, err := hex.DecodeString(golden)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if ok, err := quick().Check(t.Context(), record, password); !ok || err != nil {
+	if ok, err := newFastHasher().VerifyPassword(t.Context(), record, testPassword); !ok || err != nil {
 		t.Errorf("got %v, %v", ok, err)
 	}
 }
 
-func TestTheDefaultCostFitsASmallBoard(t *testing.T) {
-	h := NewHasher(Cost{})
-	if h.cost != (Cost{Passes: 2, Memory: 19456}) || cap(h.slots) != 2 {
-		t.Errorf("cost %+v, %d at once", h.cost, cap(h.slots))
+func TestHasher_DefaultCostFitsSmallBoard(t *testing.T) {
+	h := NewHasher(HashCost{})
+	if h.cost != (HashCost{Passes: 2, MemoryKiB: 19456}) || cap(h.runSlots) != 2 {
+		t.Errorf("cost %+v, %d at once", h.cost, cap(h.runSlots))
 	}
-	if h := NewHasher(Cost{Memory: 1 << 20}); h.cost.Memory != MaxMemory {
-		t.Errorf("memory of %d KiB", h.cost.Memory)
+	if h := NewHasher(HashCost{MemoryKiB: 1 << 20}); h.cost.MemoryKiB != MaxHashMemoryKiB {
+		t.Errorf("memory of %d KiB", h.cost.MemoryKiB)
 	}
 }
 
-func TestTwoHashesAtOnceAndAShortLine(t *testing.T) {
+func TestHasher_LimitsConcurrencyAndQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := quick()
+		h := newFastHasher()
 		ctx, cancel := context.WithCancel(t.Context())
-		h.slots <- struct{}{}
-		h.slots <- struct{}{} // two hashes are under way
-		ended := make(chan error, maxQueue)
-		for range maxQueue {
+		h.runSlots <- struct{}{}
+		h.runSlots <- struct{}{} // two hashes are under way
+		results := make(chan error, maxQueuedHashes)
+		for range maxQueuedHashes {
 			go func() {
-				_, err := h.Password(ctx, password)
-				ended <- err
+				_, err := h.HashPassword(ctx, testPassword)
+				results <- err
 			}()
 		}
 		synctest.Wait()
-		if len(ended) != 0 {
+		if len(results) != 0 {
 			t.Fatal("a third hash was begun")
 		}
-		if _, err := h.Password(ctx, password); !errors.Is(err, ErrBusy) {
+		if _, err := h.HashPassword(ctx, testPassword); !errors.Is(err, ErrHasherBusy) {
 			t.Errorf("got %v, want ErrBusy", err)
 		}
-		<-h.slots
-		if err := <-ended; err != nil {
+		<-h.runSlots
+		if err := <-results; err != nil {
 			t.Errorf("the next in line: %v", err)
 		}
-		h.slots <- struct{}{}
+		h.runSlots <- struct{}{}
 		cancel()
 		synctest.Wait()
-		<-h.slots
-		<-h.slots
+		<-h.runSlots
+		<-h.runSlots
 	})
 }
 
-func TestRecordsThatAskForTooMuchAreRefused(t *testing.T) {
-	good := kdf{Passes: 1, Memory: 64, Threads: 1, Salt: make([]byte, saltSize)}
+func TestHasher_RejectsInvalidRecords(t *testing.T) {
+	good := kdfParams{Passes: 1, MemoryKiB: 64, Threads: 1, Salt: make([]byte, saltSize)}
 	record := func(change func(*passwordRecord)) []byte {
-		r := passwordRecord{format, good, make([]byte, sumSize)}
+		r := passwordRecord{recordFormatVersion, good, make([]byte, hashSize)}
 		change(&r)
 		return wire.MustMarshal(r)
 	}
 	for name, b := range map[string][]byte{
 		"nothing":        {},
-		"memory":         record(func(r *passwordRecord) { r.KDF.Memory = MaxMemory + 1 }),
-		"no memory":      record(func(r *passwordRecord) { r.KDF.Memory = 0 }),
+		"memory":         record(func(r *passwordRecord) { r.KDF.MemoryKiB = MaxHashMemoryKiB + 1 }),
+		"no memory":      record(func(r *passwordRecord) { r.KDF.MemoryKiB = 0 }),
 		"passes":         record(func(r *passwordRecord) { r.KDF.Passes = 17 }),
 		"no pass":        record(func(r *passwordRecord) { r.KDF.Passes = 0 }),
 		"no thread":      record(func(r *passwordRecord) { r.KDF.Threads = 0 }),
 		"threads":        record(func(r *passwordRecord) { r.KDF.Threads = 200 }),
 		"short salt":     record(func(r *passwordRecord) { r.KDF.Salt = make([]byte, 8) }),
 		"long salt":      record(func(r *passwordRecord) { r.KDF.Salt = make([]byte, 65) }),
-		"short sum":      record(func(r *passwordRecord) { r.Sum = r.Sum[:1] }),
-		"no sum":         record(func(r *passwordRecord) { r.Sum = nil }),
+		"short sum":      record(func(r *passwordRecord) { r.Hash = r.Hash[:1] }),
+		"no sum":         record(func(r *passwordRecord) { r.Hash = nil }),
 		"newer format":   record(func(r *passwordRecord) { r.Format++ }),
-		"too long":       make([]byte, maxRecord+1),
+		"too long":       make([]byte, maxRecordSize+1),
 		"trailing bytes": append(record(func(*passwordRecord) {}), 0),
 	} {
-		if ok, err := quick().Check(t.Context(), b, ""); ok || !errors.Is(err, ErrRecord) {
+		if ok, err := newFastHasher().VerifyPassword(t.Context(), b, ""); ok || !errors.Is(err, ErrInvalidRecord) {
 			t.Errorf("%s: got %v, %v", name, ok, err)
 		}
 	}
 }
 
-func TestNames(t *testing.T) {
+func TestLoginName_CheckAndSuggest(t *testing.T) {
 	for name, want := range map[string]error{
-		"anna": nil, "zoe.mueller": nil, "a1": nil, "redhen": ErrReserved, "www": ErrReserved,
-		"Anna": ErrName, "": ErrName, "a b": ErrName, "-a": ErrName, strings.Repeat("a", 33): ErrName,
+		"anna": nil, "zoe.mueller": nil, "a1": nil, "redhen": ErrReservedLoginName, "www": ErrReservedLoginName,
+		"Anna": ErrInvalidLoginName, "": ErrInvalidLoginName, "a b": ErrInvalidLoginName, "-a": ErrInvalidLoginName, strings.Repeat("a", 33): ErrInvalidLoginName,
 	} {
-		if got := CheckName(name); !errors.Is(got, want) {
+		if got := CheckLoginName(name); !errors.Is(got, want) {
 			t.Errorf("%q: got %v, want %v", name, got, want)
 		}
 	}
-	for person, want := range map[string]string{
+	for fullName, want := range map[string]string{
 		"Zoë Müller": "zoe.muller", "  Anna  ": "anna", "O'Neil, P.": "oneil.p", "李雷": "li.lei", "李": "li", "Admin": "admin.hen",
 		"Łukasz Weiß": "lukasz.weiss", "Søren Ørsted": "soren.orsted", "Işıl Çağlar": "isil.caglar", "김민준": "kim.minjun", "翼": "yi", "🐔": "golden.colt",
 		"1984": "1984", "Maria Magdalena Annunziata von Hohenstein": "maria.hohenstein", "Ольга Іваненко": "olha.ivanenko",
 		"Ångström-Smith": "angstrom-smith", "...": "jolly.rabbit", " ": "", strings.Repeat("Anna ", 20): "anna.anna", strings.Repeat("Anna", 20): strings.Repeat("anna", 8), "\xff\xfe": "",
 	} {
-		if got := SuggestName(person); got != want {
-			t.Errorf("%q: got %q, want %q", person, got, want)
+		if got := SuggestLoginName(fullName); got != want {
+			t.Errorf("%q: got %q, want %q", fullName, got, want)
 		}
 	}
 }
 
-func TestNewPasswords(t *testing.T) {
+func TestCheckNewPassword_RejectsWeakPasswords(t *testing.T) {
 	for typed, ok := range map[string]bool{
-		password: true, "überraschend": true, "12 34 56 7": true,
+		testPassword: true, "überraschend": true, "12 34 56 7": true,
 		"short": false, "1234567": false, "12345678": false, "PassWord1": false, "aaaaaaaaaaaa": false,
-		"annabella": false, "ÄÄÄÄÄÄÄÄ": false, strings.Repeat("ab", maxPassword): false, "bad\xffbytes!": false,
+		"annabella": false, "ÄÄÄÄÄÄÄÄ": false, strings.Repeat("ab", maxPasswordBytes): false, "bad\xffbytes!": false,
 		"hen-00000-11111-22222-33333": false,
 	} {
 		if err := CheckNewPassword("AnnaBella", typed); (err == nil) != ok {
@@ -163,8 +163,8 @@ func TestNewPasswords(t *testing.T) {
 }
 
 func BenchmarkHash(b *testing.B) {
-	h := NewHasher(Cost{})
+	h := NewHasher(HashCost{})
 	for b.Loop() {
-		h.Password(b.Context(), password)
+		h.HashPassword(b.Context(), testPassword)
 	}
 }

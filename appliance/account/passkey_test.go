@@ -9,78 +9,78 @@ import (
 	"github.com/go-webauthn/webauthn/webauthn"
 )
 
-func hens() Party {
-	return Party{Name: "hens.dedyn.io", Circle: "Hens", Origins: []string{"https://hens.dedyn.io"}}
+func testRelyingParty() RelyingParty {
+	return RelyingParty{Domain: "hens.dedyn.io", DisplayName: "Hens", Origins: []string{"https://hens.dedyn.io"}}
 }
 
 // What one box asked any other may judge, once, and for five minutes. (That a real browser's
 // answer fits is shown by cmd/redhen/e2e/publicname.)
-func TestWhatABoxAskedOfABrowser(t *testing.T) {
-	w := newWorld(t)
-	first, second := w.at(1).Passkeys(), w.at(2).Passkeys()
-	ask := func() string {
-		_, kept, err := first.Ask(hens())
+func TestPasskeyChallenge_VerifiableOnceOnAnyBox(t *testing.T) {
+	w := newTestEnv(t)
+	first, second := w.authenticatorOnBox(1).NewPasskeyAuthenticator(), w.authenticatorOnBox(2).NewPasskeyAuthenticator()
+	beginLogin := func() string {
+		_, state, err := first.BeginLogin(testRelyingParty())
 		if err != nil {
 			t.Fatal(err)
 		}
-		return kept
+		return state
 	}
-	kept := ask()
-	if q, err := second.recall("login", kept); err != nil || !second.useUp(q) {
+	state := beginLogin()
+	if q, err := second.verifyChallenge("login", state); err != nil || !second.consumeChallenge(q) {
 		t.Errorf("at another house: %v", err)
 	}
-	if q, err := second.recall("login", kept); err == nil && second.useUp(q) {
+	if q, err := second.verifyChallenge("login", state); err == nil && second.consumeChallenge(q) {
 		t.Errorf("answered twice: %v", err)
 	}
-	kept = ask()
+	state = beginLogin()
 	for name, bad := range map[string]string{
-		"nothing": "", "garbage": "%%", "long": strings.Repeat("a", maxChallenge+1), "cut": kept[:len(kept)-4],
-		"changed": "A" + kept[1:], "short": "AAAA",
+		"nothing": "", "garbage": "%%", "long": strings.Repeat("a", maxChallengeStateSize+1), "cut": state[:len(state)-4],
+		"changed": "A" + state[1:], "short": "AAAA",
 	} {
-		if _, err := second.recall("login", bad); !errors.Is(err, ErrPasskey) {
+		if _, err := second.verifyChallenge("login", bad); !errors.Is(err, ErrInvalidPasskey) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := second.recall("register", kept); !errors.Is(err, ErrPasskey) {
+	if _, err := second.verifyChallenge("register", state); !errors.Is(err, ErrInvalidPasskey) {
 		t.Errorf("asked for a log-in, used to register: %v", err)
 	}
-	stranger := &Passkeys{a: w.at(9), used: newOnce(w.clock)}
-	forged, err := stranger.sign("login", &webauthn.SessionData{Challenge: "x"})
+	outsider := &PasskeyAuthenticator{auth: w.authenticatorOnBox(9), usedChallenges: newReplayGuard(w.clock)}
+	forged, err := outsider.signChallenge("login", &webauthn.SessionData{Challenge: "x"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := second.recall("login", forged); !errors.Is(err, ErrPasskey) {
+	if _, err := second.verifyChallenge("login", forged); !errors.Is(err, ErrInvalidPasskey) {
 		t.Errorf("asked by a stranger: %v", err)
 	}
-	w.pass(passkeyWithin + time.Second)
-	if _, err := second.recall("login", kept); !errors.Is(err, ErrPasskey) {
+	w.advanceClock(passkeyChallengeTTL + time.Second)
+	if _, err := second.verifyChallenge("login", state); !errors.Is(err, ErrInvalidPasskey) {
 		t.Errorf("after five minutes: %v", err)
 	}
-	if len(second.used.done) > 1 {
-		t.Errorf("%d challenges kept", len(second.used.done))
+	if len(second.usedChallenges.usedUntil) > 1 {
+		t.Errorf("%d challenges kept", len(second.usedChallenges.usedUntil))
 	}
 }
 
-func TestGarbageIsNoPasskey(t *testing.T) {
-	w := newWorld(t)
-	p := w.at(1).Passkeys()
-	for _, answer := range []string{"", "{}", `{"id":"x","rawId":"x","type":"public-key","response":{}}`} {
-		_, kept, err := p.Ask(hens())
+func TestPasskey_RejectsMalformedResponse(t *testing.T) {
+	w := newTestEnv(t)
+	p := w.authenticatorOnBox(1).NewPasskeyAuthenticator()
+	for _, response := range []string{"", "{}", `{"id":"x","rawId":"x","type":"public-key","response":{}}`} {
+		_, state, err := p.BeginLogin(testRelyingParty())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := p.Login(hens(), kept, []byte(answer)); !errors.Is(err, ErrPasskey) {
-			t.Errorf("log in with %q: %v", answer, err)
+		if _, _, err := p.FinishLogin(testRelyingParty(), state, []byte(response)); !errors.Is(err, ErrInvalidPasskey) {
+			t.Errorf("log in with %q: %v", response, err)
 		}
-		_, kept, err = p.Register(hens(), w.keepers[0].ID)
+		_, state, err = p.BeginRegistration(testRelyingParty(), w.keepers[0].ID)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := p.Registered(hens(), w.keepers[0].ID, kept, []byte(answer), "phone"); !errors.Is(err, ErrPasskey) {
-			t.Errorf("register %q: %v", answer, err)
+		if _, err := p.FinishRegistration(testRelyingParty(), w.keepers[0].ID, state, []byte(response), "phone"); !errors.Is(err, ErrInvalidPasskey) {
+			t.Errorf("register %q: %v", response, err)
 		}
 	}
-	if n := len(p.used.done); n > 0 {
+	if n := len(p.usedChallenges.usedUntil); n > 0 {
 		t.Errorf("%d wrong answers take the room of right ones", n)
 	}
 }

@@ -12,166 +12,169 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func (w *world) session(box int, name string) string {
+func (w *testEnv) issueSession(box int, name string) string {
 	w.t.Helper()
-	token, _, err := w.at(box).Issue(w.account(name).ID)
+	token, _, err := w.authenticatorOnBox(box).IssueSession(w.accountByLogin(name).ID)
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	return token
 }
 
-func TestAnyBoxVerifiesASession(t *testing.T) {
-	w := newWorld(t)
-	token := w.session(2, "hen1")
+func TestSession_VerifiableOnAnyBox(t *testing.T) {
+	w := newTestEnv(t)
+	token := w.issueSession(2, "hen1")
 	for box := 1; box <= 3; box++ {
-		s, err := w.at(box).Verify(token)
-		if err != nil || s.Account != w.keepers[0].ID || s.Box != boxKey(2).BoxID() || s.Renew {
+		s, err := w.authenticatorOnBox(box).VerifySession(token)
+		if err != nil || s.Account != w.keepers[0].ID || s.IssuingBox != boxKey(2).BoxID() || s.NeedsRenewal {
 			t.Errorf("box %d: got %+v, %v", box, s, err)
 		}
 	}
 }
 
-func TestSessionsEndAndAreRenewed(t *testing.T) {
-	w := newWorld(t)
-	a, token := w.at(1), w.session(2, "hen1")
-	w.pass(renewAfter + time.Second)
-	s, err := a.Verify(token)
-	if err != nil || !s.Renew {
+func TestSession_ExpiresAndRenews(t *testing.T) {
+	w := newTestEnv(t)
+	a, token := w.authenticatorOnBox(1), w.issueSession(2, "hen1")
+	w.advanceClock(sessionRenewalAge + time.Second)
+	s, err := a.VerifySession(token)
+	if err != nil || !s.NeedsRenewal {
 		t.Fatalf("after a week: got %+v, %v", s, err)
 	}
 	end := s.Expires
-	fresh, s, err := a.Renew(token)
-	if err != nil || s.Renew || s.Box != boxKey(1).BoxID() || !s.Expires.Equal(end.Add(renewAfter+time.Second)) {
+	fresh, s, err := a.RenewSession(token)
+	if err != nil || s.NeedsRenewal || s.IssuingBox != boxKey(1).BoxID() || !s.Expires.Equal(end.Add(sessionRenewalAge+time.Second)) {
 		t.Fatalf("renewed: got %+v, %v", s, err)
 	}
-	w.pass(end.Sub(w.clock()) - time.Second)
-	if _, err := a.Verify(token); err != nil {
+	w.advanceClock(end.Sub(w.clock()) - time.Second)
+	if _, err := a.VerifySession(token); err != nil {
 		t.Errorf("a second before the end: %v", err)
 	}
-	w.pass(time.Second)
-	if _, err := a.Verify(token); !errors.Is(err, ErrSession) {
+	w.advanceClock(time.Second)
+	if _, err := a.VerifySession(token); !errors.Is(err, ErrInvalidSession) {
 		t.Errorf("at the end: got %v, want ErrSession", err)
 	}
-	if _, _, err := a.Renew(token); !errors.Is(err, ErrSession) {
+	if _, _, err := a.RenewSession(token); !errors.Is(err, ErrInvalidSession) {
 		t.Errorf("renew at the end: got %v, want ErrSession", err)
 	}
-	if _, err := a.Verify(fresh); err != nil {
+	if _, err := a.VerifySession(fresh); err != nil {
 		t.Errorf("the fresh one: %v", err)
 	}
 }
 
-func TestAnEpochEndsAllOlderSessions(t *testing.T) {
-	w := newWorld(t)
-	mine, others := w.session(1, "hen1"), w.session(1, "hen2")
-	put, err := w.at(3).EndSessions(w.keepers[0].ID)
+func TestEndAllSessions_RevokesOlderEpochs(t *testing.T) {
+	w := newTestEnv(t)
+	mine, others := w.issueSession(1, "hen1"), w.issueSession(1, "hen2")
+	put, err := w.authenticatorOnBox(3).EndAllSessions(w.keepers[0].ID)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(circlestate.Command{PutAccount: &put})
+	w.applyCommand(circlestate.Command{PutAccount: &put})
 	for box := 1; box <= 3; box++ {
-		if _, err := w.at(box).Verify(mine); !errors.Is(err, ErrSession) {
+		if _, err := w.authenticatorOnBox(box).VerifySession(mine); !errors.Is(err, ErrInvalidSession) {
 			t.Errorf("box %d: got %v, want ErrSession", box, err)
 		}
-		if _, err := w.at(box).Verify(others); err != nil {
+		if _, err := w.authenticatorOnBox(box).VerifySession(others); err != nil {
 			t.Errorf("box %d: the other account's: %v", box, err)
 		}
 	}
-	if _, err := w.at(1).Verify(w.session(2, "hen1")); err != nil {
+	if _, err := w.authenticatorOnBox(1).VerifySession(w.issueSession(2, "hen1")); err != nil {
 		t.Errorf("a session of the new epoch: %v", err)
 	}
 }
 
-func TestARemovedAccountHasNoSessions(t *testing.T) {
-	w := newWorld(t)
-	guest, err := w.hasher.NewAccount(t.Context(), "guest", "", password)
+func TestSession_InvalidAfterAccountRemoval(t *testing.T) {
+	w := newTestEnv(t)
+	guest, err := w.hasher.NewAccount(t.Context(), "guest", "", testPassword)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.do(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: guest}})
-	token := w.session(1, "guest")
-	w.do(circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, If: w.account("guest").Version}})
-	if _, err := w.at(1).Verify(token); !errors.Is(err, ErrSession) {
+	w.applyCommand(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: guest}})
+	token := w.issueSession(1, "guest")
+	w.applyCommand(circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, IfVersion: w.accountByLogin("guest").Version}})
+	if _, err := w.authenticatorOnBox(1).VerifySession(token); !errors.Is(err, ErrInvalidSession) {
 		t.Errorf("got %v, want ErrSession", err)
 	}
-	if _, _, err := w.at(1).Issue(guest.ID); !errors.Is(err, ErrUnknown) {
+	if _, _, err := w.authenticatorOnBox(1).IssueSession(guest.ID); !errors.Is(err, ErrUnknownAccount) {
 		t.Errorf("issue: got %v, want ErrUnknown", err)
 	}
 }
 
-func TestSessionsOfABoxThatLeft(t *testing.T) {
+func TestSession_IssuedByDepartedBox(t *testing.T) {
 	for _, tt := range []struct {
-		kind   roster.Kind
-		before bool // what it issued before it left is good
+		kind               roster.Kind
+		earlierTokensValid bool // what it issued before it left is good
 	}{
-		{roster.Gone, true},
-		{roster.Retire, false},
-		{roster.Stolen, false},
-		{roster.Part, false},
+		{roster.KindDeclareLost, true},
+		{roster.KindRetire, false},
+		{roster.KindDeclareStolen, false},
+		{roster.KindSplit, false},
 	} {
 		t.Run(tt.kind.String(), func(t *testing.T) {
-			w := newWorld(t)
-			token := w.session(3, "hen1")
-			w.pass(time.Hour)
-			w.leaves(tt.kind)
-			s, err := w.at(1).Verify(token)
-			if (err == nil) != tt.before || err != nil && !errors.Is(err, ErrSession) || err == nil && !s.Renew {
+			w := newTestEnv(t)
+			token := w.issueSession(3, "hen1")
+			w.advanceClock(time.Hour)
+			w.removeThirdBox(tt.kind)
+			s, err := w.authenticatorOnBox(1).VerifySession(token)
+			if (err == nil) != tt.earlierTokensValid || err != nil && !errors.Is(err, ErrInvalidSession) || err == nil && !s.NeedsRenewal {
 				t.Errorf("from before: got %+v, %v", s, err)
 			}
-			w.pass(time.Minute)
-			if _, err := w.at(1).Verify(w.session(3, "hen1")); !errors.Is(err, ErrSession) {
+			w.advanceClock(time.Minute)
+			if _, err := w.authenticatorOnBox(1).VerifySession(w.issueSession(3, "hen1")); !errors.Is(err, ErrInvalidSession) {
 				t.Errorf("from after: got %v, want ErrSession", err)
 			}
-			if _, err := w.at(3).Verify(w.session(3, "hen1")); (err == nil) != (tt.kind == roster.Part || tt.kind == roster.Stolen) {
+			if _, err := w.authenticatorOnBox(3).VerifySession(w.issueSession(3, "hen1")); (err == nil) != (tt.kind == roster.KindSplit || tt.kind == roster.KindDeclareStolen) {
 				t.Errorf("at the box itself: %v", err)
 			}
-			w.pass(goneGrace)
-			if _, err := w.at(1).Verify(token); !errors.Is(err, ErrSession) {
+			w.advanceClock(lostBoxGracePeriod)
+			if _, err := w.authenticatorOnBox(1).VerifySession(token); !errors.Is(err, ErrInvalidSession) {
 				t.Errorf("a week later: got %v, want ErrSession", err)
 			}
 		})
 	}
 }
 
-func TestForgedSessionsAreRefused(t *testing.T) {
-	w := newWorld(t)
-	a, now := w.at(1), w.clock()
-	good := claims{Account: w.keepers[0].ID, Box: boxKey(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(time.Hour).UnixMilli()}
-	sign := func(key ident.Key, change func(*claims)) string {
+func TestVerifySession_RejectsForgedTokens(t *testing.T) {
+	w := newTestEnv(t)
+	a, now := w.authenticatorOnBox(1), w.clock()
+	good := sessionClaims{Account: w.keepers[0].ID, IssuingBox: boxKey(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(time.Hour).UnixMilli()}
+	sign := func(key ident.Key, change func(*sessionClaims)) string {
 		c := good
 		change(&c)
 		return encodeToken(key, c)
 	}
-	if _, err := a.Verify(sign(boxKey(2), func(*claims) {})); err != nil {
+	if _, err := a.VerifySession(sign(boxKey(2), func(*sessionClaims) {})); err != nil {
 		t.Fatal(err)
 	}
-	raw, _ := base64.RawURLEncoding.DecodeString(sign(boxKey(2), func(*claims) {}))
+	raw, _ := base64.RawURLEncoding.DecodeString(sign(boxKey(2), func(*sessionClaims) {}))
 	other := boxKey(2).Sign("another purpose", raw[:len(raw)-64])
 	for name, token := range map[string]string{
-		"empty":             "",
-		"garbage":           "!!!",
-		"too long":          strings.Repeat("A", maxToken+1),
-		"short":             "AAAA",
-		"other key":         sign(boxKey(1), func(*claims) {}),
-		"stranger's box":    sign(boxKey(9), func(c *claims) { c.Box = boxKey(9).BoxID() }),
-		"no box":            sign(boxKey(2), func(c *claims) { c.Box = "" }),
-		"other account":     sign(boxKey(2), func(c *claims) { c.Account = "00000000000000ff" }),
-		"older epoch":       sign(boxKey(2), func(c *claims) { c.Epoch = 7 }),
-		"endless life":      sign(boxKey(2), func(c *claims) { c.Expires += SessionLife.Milliseconds() }),
-		"huge numbers":      sign(boxKey(2), func(c *claims) { c.Issued, c.Expires = -1<<62, 1<<62 }),
-		"from far ahead":    sign(boxKey(2), func(c *claims) { c.Issued += (clockSlack + time.Minute).Milliseconds(); c.Expires = c.Issued + 1000 }),
-		"expired":           sign(boxKey(2), func(c *claims) { c.Issued -= 2000; c.Expires = c.Issued + 1000 }),
-		"ends before issue": sign(boxKey(2), func(c *claims) { c.Expires = c.Issued - 1 }),
+		"empty":          "",
+		"garbage":        "!!!",
+		"too long":       strings.Repeat("A", maxTokenLen+1),
+		"short":          "AAAA",
+		"other key":      sign(boxKey(1), func(*sessionClaims) {}),
+		"stranger's box": sign(boxKey(9), func(c *sessionClaims) { c.IssuingBox = boxKey(9).BoxID() }),
+		"no box":         sign(boxKey(2), func(c *sessionClaims) { c.IssuingBox = "" }),
+		"other account":  sign(boxKey(2), func(c *sessionClaims) { c.Account = "00000000000000ff" }),
+		"older epoch":    sign(boxKey(2), func(c *sessionClaims) { c.Epoch = 7 }),
+		"endless life":   sign(boxKey(2), func(c *sessionClaims) { c.Expires += SessionLifetime.Milliseconds() }),
+		"huge numbers":   sign(boxKey(2), func(c *sessionClaims) { c.Issued, c.Expires = -1<<62, 1<<62 }),
+		"from far ahead": sign(boxKey(2), func(c *sessionClaims) {
+			c.Issued += (maxClockSkew + time.Minute).Milliseconds()
+			c.Expires = c.Issued + 1000
+		}),
+		"expired":           sign(boxKey(2), func(c *sessionClaims) { c.Issued -= 2000; c.Expires = c.Issued + 1000 }),
+		"ends before issue": sign(boxKey(2), func(c *sessionClaims) { c.Expires = c.Issued - 1 }),
 		"other purpose":     base64.RawURLEncoding.EncodeToString(append(raw[:len(raw)-64:len(raw)-64], other...)),
-		"padded":            sign(boxKey(2), func(*claims) {}) + "=",
+		"padded":            sign(boxKey(2), func(*sessionClaims) {}) + "=",
 	} {
-		if s, err := a.Verify(token); !errors.Is(err, ErrSession) {
+		if s, err := a.VerifySession(token); !errors.Is(err, ErrInvalidSession) {
 			t.Errorf("%s: got %+v, %v", name, s, err)
 		}
 	}
 	for i := range raw {
 		raw[i] ^= 1
-		if _, err := a.Verify(base64.RawURLEncoding.EncodeToString(raw)); !errors.Is(err, ErrSession) {
+		if _, err := a.VerifySession(base64.RawURLEncoding.EncodeToString(raw)); !errors.Is(err, ErrInvalidSession) {
 			t.Errorf("byte %d changed: got %v", i, err)
 		}
 		raw[i] ^= 1
@@ -180,70 +183,70 @@ func TestForgedSessionsAreRefused(t *testing.T) {
 
 func FuzzToken(f *testing.F) {
 	key := boxKey(1)
-	token := encodeToken(key, claims{Account: "0000000000000001", Box: key.BoxID(), Issued: 1, Expires: 2})
+	token := encodeToken(key, sessionClaims{Account: "0000000000000001", IssuingBox: key.BoxID(), Issued: 1, Expires: 2})
 	f.Add(token)
 	f.Add(token[1:])
 	f.Fuzz(func(t *testing.T, s string) {
 		c, err := decodeToken(s)
 		if err != nil {
-			if !errors.Is(err, ErrSession) {
+			if !errors.Is(err, ErrInvalidSession) {
 				t.Fatalf("got %v", err)
 			}
 			return
 		}
-		if c.Box.PublicKey() == nil {
+		if c.IssuingBox.PublicKey() == nil {
 			t.Fatal("a token of no box")
 		}
 	})
 }
 
-func TestALogoutEndsWhatASessionWasAndBecame(t *testing.T) {
-	w := newWorld(t)
-	a, now := w.at(1), w.clock()
-	ofLevelOne := encodeToken(boxKey(2), claims{Account: w.keepers[0].ID, Box: boxKey(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(SessionLife).UnixMilli()})
-	other := w.session(2, "hen1")
-	for i, first := range []string{w.session(2, "hen1"), w.session(2, "hen1"), ofLevelOne} {
-		w.pass(renewAfter)
-		renewed, _, err := w.at(3).Renew(first)
+func TestLogout_RevokesOriginalAndRenewedTokens(t *testing.T) {
+	w := newTestEnv(t)
+	a, now := w.authenticatorOnBox(1), w.clock()
+	levelOneToken := encodeToken(boxKey(2), sessionClaims{Account: w.keepers[0].ID, IssuingBox: boxKey(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(SessionLifetime).UnixMilli()})
+	other := w.issueSession(2, "hen1")
+	for i, first := range []string{w.issueSession(2, "hen1"), w.issueSession(2, "hen1"), levelOneToken} {
+		w.advanceClock(sessionRenewalAge)
+		renewed, _, err := w.authenticatorOnBox(3).RenewSession(first)
 		if err != nil {
 			t.Fatal(err)
 		}
 		both := []string{first, renewed}
 		a.Logout(t.Context(), both[i%2])
 		for _, token := range both {
-			if _, err := a.Verify(token); !errors.Is(err, ErrSession) {
+			if _, err := a.VerifySession(token); !errors.Is(err, ErrInvalidSession) {
 				t.Errorf("session %d: got %v, want ErrSession", i, err)
 			}
 		}
 	}
-	if _, err := a.Verify(other); err != nil {
+	if _, err := a.VerifySession(other); err != nil {
 		t.Errorf("another browser: %v", err)
 	}
 }
 
-func TestABoxIn1970GoesByTheDateOfItsFriends(t *testing.T) {
-	w := newWorld(t)
-	a, id := w.at(1), w.keepers[0].ID
+func TestSession_UsesCircleTimeWhenClockIsWrong(t *testing.T) {
+	w := newTestEnv(t)
+	a, id := w.authenticatorOnBox(1), w.keepers[0].ID
 	a.cfg.Now = func() time.Time { return time.Unix(20, 0) }
-	a.cfg.Date = a.cfg.Now
-	alone, _, _ := a.Issue(id)
-	a.cfg.Date = w.clock // a friend has come
-	if s, err := a.Verify(alone); err != nil || !s.Renew {
+	a.cfg.CircleTime = a.cfg.Now
+	alone, _, _ := a.IssueSession(id)
+	a.cfg.CircleTime = w.clock // a friend has come
+	if s, err := a.VerifySession(alone); err != nil || !s.NeedsRenewal {
 		t.Errorf("its session of before: %+v, %v", s, err)
 	}
-	renewed, _, _ := a.Renew(alone)
-	if _, err := w.at(2).Verify(renewed); err != nil {
+	renewed, _, _ := a.RenewSession(alone)
+	if _, err := w.authenticatorOnBox(2).VerifySession(renewed); err != nil {
 		t.Errorf("its session at a friend's: %v", err)
 	}
-	code, _ := a.IssueCode(ToEnter, id, id, time.Minute)
-	if _, err := w.at(2).OpenCode(code); err != nil {
+	code, _ := a.IssueCode(PurposeLogin, id, id, time.Minute)
+	if _, err := w.authenticatorOnBox(2).VerifyCode(code); err != nil {
 		t.Errorf("its code at a friend's: %v", err)
 	}
-	w.pass(SessionLife)
-	if _, err := a.Verify(renewed); err == nil {
+	w.advanceClock(SessionLifetime)
+	if _, err := a.VerifySession(renewed); err == nil {
 		t.Error("a session does not end")
 	}
-	if _, err := a.OpenCode(code); err == nil {
+	if _, err := a.VerifyCode(code); err == nil {
 		t.Error("a code does not end")
 	}
 }

@@ -64,21 +64,21 @@ func allRoutes(t *testing.T, b *appliancetest.Box) []string {
 
 func TestAccess_TableCoversAllRoutes(t *testing.T) {
 	columns, rows := readAccessTable(t)
-	inVillage(t, []string{"anna"}, func(v village, boxes []*appliancetest.Box) {
+	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, box := v.t, boxes[0]
 		appPassword := func(login string) string {
-			_, password, err := box.Circle().AddDevice(t.Context(), login, "Phone")
+			_, password, err := box.Circle().AddAppPassword(t.Context(), login, "Phone")
 			must(t, err)
 			return basicAuth(login, password)
 		}
-		metrics, err := box.Alarm().NewFiguresKey(t.Context(), accountIDAt(t, box, "anna"))
+		metrics, err := box.Alerter().CreateMetricsKey(t.Context(), mustAccountID(t, box, "anna"))
 		must(t, err)
 		authorization := map[string]string{
-			"app password": appPassword("robin"), "account password": basicAuth("robin", appliancetest.Password("robin")),
-			"keeper's app password": appPassword("anna"), "keeper's password": basicAuth("anna", appliancetest.Password("anna")),
+			"app password": appPassword("robin"), "account password": basicAuth("robin", appliancetest.PasswordFor("robin")),
+			"keeper's app password": appPassword("anna"), "keeper's password": basicAuth("anna", appliancetest.PasswordFor("anna")),
 			"metrics password": basicAuth("prometheus", metrics),
 		}
-		session := box.LoggedIn("anna")
+		session := box.LoggedInBrowser("anna")
 		routes := allRoutes(t, box)
 		if len(routes) < 250 {
 			t.Fatalf("only %d routes were found", len(routes))
@@ -90,10 +90,10 @@ func TestAccess_TableCoversAllRoutes(t *testing.T) {
 			}
 			path = regexp.MustCompile(`\{[^}]*\}`).ReplaceAllString(strings.ReplaceAll(path, "{$}", ""), "x")
 			row := rows[slices.IndexFunc(rows, func(r accessRow) bool { return r.matches(method, path) })]
-			var anonymous appliancetest.Page
+			var anonymous appliancetest.Response
 			for i, column := range columns {
-				browser := box.Browser()
-				browser.From = netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) // wrong passwords slow one address down
+				browser := box.NewBrowser()
+				browser.ClientAddr = netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) // wrong passwords slow one address down
 				if column == "browser session" {
 					if browser = session; method != "GET" && row.cells[i] != "no" {
 						continue // it would change the circle
@@ -103,16 +103,16 @@ func TestAccess_TableCoversAllRoutes(t *testing.T) {
 				if i == 0 {
 					anonymous = got
 				}
-				if wrong := judgeAccess(row.cells[i], column, got, anonymous); wrong != "" {
-					t.Errorf("%s with %s: %d at %s: %s", route, column, got.Status, got.Path, wrong)
+				if violation := describeAccessViolation(row.cells[i], column, got, anonymous); violation != "" {
+					t.Errorf("%s with %s: %d at %s: %s", route, column, got.Status, got.Path, violation)
 				}
 			}
 		}
 	})
 }
 
-// judgeAccess returns what is wrong with an answer, or nothing.
-func judgeAccess(cell, column string, got, anonymous appliancetest.Page) string {
+// describeAccessViolation returns what is wrong with an answer, or nothing.
+func describeAccessViolation(cell, column string, got, anonymous appliancetest.Response) string {
 	askedToLogIn := got.Status == http.StatusUnauthorized || got.Path == "/login"
 	refused := askedToLogIn || got.Status == http.StatusForbidden || got.Status == http.StatusTooManyRequests
 	switch {
@@ -131,20 +131,20 @@ func judgeAccess(cell, column string, got, anonymous appliancetest.Page) string 
 }
 
 func TestAccess_PlainHTTPFromTheInternetIsRefused(t *testing.T) {
-	inTwoCircles(t, func(t *testing.T, w *appliancetest.World) {
-		fresh, claimed := w.Box("oak", "Oak Street", w.Net.Spot()), ownCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.Spot())
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		fresh, claimed := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
 		for _, box := range []*appliancetest.Box{fresh, claimed} {
 			for _, from := range []string{"198.51.100.9", "2001:db8::9"} {
-				outside := box.Browser()
-				outside.From = netip.MustParseAddr(from)
+				internetBrowser := box.NewBrowser()
+				internetBrowser.ClientAddr = netip.MustParseAddr(from)
 				for _, path := range []string{"/", "/login", "/claim", "/forgot", "/dav/bert/", "/status.php", "/metrics", "/~eggs/"} {
-					got := outside.Do("GET", path, nil, "Authorization", basicAuth("bert", appliancetest.Password("bert")))
+					got := internetBrowser.Do("GET", path, nil, "Authorization", basicAuth("bert", appliancetest.PasswordFor("bert")))
 					if got.Status != http.StatusForbidden || !strings.Contains(got.Body, "unencrypted") {
 						t.Errorf("%s at %s from %s: %d", path, box.Name, from, got.Status)
 					}
 				}
 			}
-			if got := box.Browser().Get("/"); got.Status != http.StatusOK {
+			if got := box.NewBrowser().Get("/"); got.Status != http.StatusOK {
 				t.Errorf("%s at home: %d", box.Name, got.Status)
 			}
 		}

@@ -38,37 +38,37 @@ import (
 
 // Config says how the boxes of a World run.
 type Config struct {
-	Net          p2ptest.Config // how the simulated internet behaves
-	PromoteAfter time.Duration  // see raftnode.Config; 0: 5 seconds
-	NoticeHour   time.Duration  // see raftnode.Config
-	Pages        bool           // the boxes have theirs, for a Browser
-	Mail         alert.Send     // takes the letters of all boxes; needed where a circle has a mail server
-	AlarmHour    time.Duration  // see alarm.Config
+	Net                p2ptest.Config // how the simulated internet behaves
+	SecondVoterDelay   time.Duration  // see raftnode.Config; 0: 5 seconds
+	EvictionNoticeHour time.Duration  // see raftnode.Config
+	EnableWebUI        bool           // the boxes have theirs, for a Browser
+	SendMail           alert.SendFunc // takes the letters of all boxes; needed where a circle has a mail server
+	AlertHour          time.Duration  // see alarm.Config
 
-	Equip func(*Box, *appliance.Config) // changes more at each start; nil: nothing
+	ModifyConfig func(*Box, *appliance.Config) // changes more at each start; nil: nothing
 }
 
-// World is a simulated internet and the boxes on it.
-type World struct {
+// Env is a simulated internet and the boxes on it.
+type Env struct {
 	T   testing.TB
-	Net *p2ptest.Net
+	Net *p2ptest.Network
 
-	cfg   Config
-	dir   string
-	boxes []*Box
+	cfg     Config
+	tempDir string
+	boxes   []*Box
 }
 
 // New makes a world without boxes. It ends with the test.
-func New(t testing.TB, cfg Config) *World {
-	if cfg.PromoteAfter == 0 {
-		cfg.PromoteAfter = 5 * time.Second
+func New(t testing.TB, cfg Config) *Env {
+	if cfg.SecondVoterDelay == 0 {
+		cfg.SecondVoterDelay = 5 * time.Second
 	}
-	w := &World{T: t, Net: p2ptest.New(cfg.Net), cfg: cfg, dir: t.TempDir()}
-	t.Cleanup(w.end)
+	w := &Env{T: t, Net: p2ptest.New(cfg.Net), cfg: cfg, tempDir: t.TempDir()}
+	t.Cleanup(w.cleanup)
 	return w
 }
 
-func (w *World) end() {
+func (w *Env) cleanup() {
 	for _, b := range w.boxes {
 		if w.T.Failed() {
 			w.T.Logf("%s said at last:\n%s", b.Name, b.Log.tail(40))
@@ -82,112 +82,112 @@ func (w *World) end() {
 }
 
 // Boxes returns the boxes in the order in which they came.
-func (w *World) Boxes() []*Box { return w.boxes }
+func (w *Env) Boxes() []*Box { return w.boxes }
 
 // Box is one box. Its fields stay when it stops and starts again.
 type Box struct {
 	Name, House          string
-	Keeper               string // login of its keeper, once it is in a circle
-	Spot                 *p2ptest.Spot
-	Log                  *Log                  // what it logged since its first start
-	Dir                  string                // its state directory
-	Boot                 string                // the folder that is its card; "" = none
-	Room                 func() (int64, error) // see appliance.Config; it counts from the next start
+	KeeperLogin          string // login of its keeper, once it is in a circle
+	Machine              *p2ptest.Machine
+	Log                  *LogBuffer            // what it logged since its first start
+	StateDir             string                // its state directory
+	BootDir              string                // the folder that is its card; "" = none
+	FreeSpace            func() (int64, error) // see appliance.Config; it counts from the next start
 	*appliance.Appliance                       // nil while it is off
 
-	w     *World
-	stop  func()
-	door  *door           // of the pages
-	doors context.Context // ends before the box does
-	under sync.WaitGroup  // what is under way at the doors
+	env            *Env
+	shutdown       func()
+	webListener    *pipeListener   // of the pages
+	requestCtx     context.Context // ends before the box does
+	activeRequests sync.WaitGroup  // what is under way at the doors
 }
 
-// Box starts a fresh box on a spot; it is in no circle.
-func (w *World) Box(name, house string, at *p2ptest.Spot) *Box {
-	w.T.Helper()
-	b := w.Off(name, house, at)
+// StartBox starts a fresh box on a spot; it is in no circle.
+func (env *Env) StartBox(name, house string, machine *p2ptest.Machine) *Box {
+	env.T.Helper()
+	b := env.AddStoppedBox(name, house, machine)
 	b.Start()
 	return b
 }
 
-// Off puts a box on a spot that is yet to be started, and whose disk is empty.
-func (w *World) Off(name, house string, at *p2ptest.Spot) *Box {
-	b := &Box{Name: name, House: house, Spot: at, Log: &Log{}, Dir: filepath.Join(w.dir, name), w: w}
+// AddStoppedBox puts a box on a spot that is yet to be started, and whose disk is empty.
+func (w *Env) AddStoppedBox(name, house string, machine *p2ptest.Machine) *Box {
+	b := &Box{Name: name, House: house, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, name), env: w}
 	w.boxes = append(w.boxes, b)
 	return b
 }
 
 // ID returns the name of the box among boxes.
-func (b *Box) ID() ident.BoxID { return b.About().ID }
+func (b *Box) ID() ident.BoxID { return b.BoxInfo().ID }
 
 // Start puts the cable back, and starts the box from what is on its disk.
 func (b *Box) Start() {
-	b.w.T.Helper()
-	b.Spot.Cut(false)
-	b.door = newDoor()
+	b.env.T.Helper()
+	b.Machine.SetUnplugged(false)
+	b.webListener = newPipeListener()
 	cfg := appliance.Config{
-		HTTP: map[bool]string{true: "localhost:80"}[b.w.cfg.Pages], Door: func(_, _ string) (net.Listener, error) { return b.door, nil },
-		Dir: b.Dir, Boot: b.Boot, PromoteAfter: b.w.cfg.PromoteAfter, Underlay: b.Spot.Config, Mail: b.w.cfg.Mail, AlarmHour: b.w.cfg.AlarmHour,
-		Room: b.Room, NoticeHour: b.w.cfg.NoticeHour,
-		Machine: fstest.MapFS{}, // no temperature of the day changes a test
-		Socket:  func(string) (net.Listener, error) { return newSilence(), nil },
-		Logger:  slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		HTTPAddr: map[bool]string{true: "localhost:80"}[b.env.cfg.EnableWebUI], ListenHTTP: func(_, _ string) (net.Listener, error) { return b.webListener, nil },
+		Dir: b.StateDir, BootDir: b.BootDir, PromoteAfter: b.env.cfg.SecondVoterDelay, OverrideP2PConfig: b.Machine.HostConfig, SendMail: b.env.cfg.SendMail, AlertHour: b.env.cfg.AlertHour,
+		FreeSpace: b.FreeSpace, EvictionNoticeHour: b.env.cfg.EvictionNoticeHour,
+		MachineFS:    fstest.MapFS{}, // no temperature of the day changes a test
+		ListenSocket: func(string) (net.Listener, error) { return newIdleListener(), nil },
+		Logger:       slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	}
-	if b.w.cfg.Equip != nil {
-		b.w.cfg.Equip(b, &cfg)
+	if b.env.cfg.ModifyConfig != nil {
+		b.env.cfg.ModifyConfig(b, &cfg)
 	}
 	a, err := appliance.Open(cfg)
 	if err != nil {
-		b.w.T.Fatalf("open %s: %v", b.Name, err)
+		b.env.T.Fatalf("open %s: %v", b.Name, err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- a.Run(ctx) }()
 	b.Appliance = a
-	var closeDoors context.CancelFunc
-	b.doors, closeDoors = context.WithCancel(ctx)
-	b.stop = func() {
-		closeDoors()
-		b.under.Wait()
+	var cancelRequests context.CancelFunc
+	b.requestCtx, cancelRequests = context.WithCancel(ctx)
+	b.shutdown = func() {
+		cancelRequests()
+		b.activeRequests.Wait()
 		cancel()
-		if err := <-done; err != nil && !errors.Is(err, raftnode.ErrAnew) {
-			b.w.T.Errorf("box %s: %v", b.Name, err)
+		if err := <-done; err != nil && !errors.Is(err, raftnode.ErrRestartRequired) {
+			b.env.T.Errorf("box %s: %v", b.Name, err)
 		}
-		if strays := statedir.Strays(os.DirFS(b.Dir)); len(strays) > 0 {
-			b.w.T.Errorf("box %s has files of no kind that package statedir lists: %q", b.Name, strays)
+		if strays := statedir.UnknownFiles(os.DirFS(b.StateDir)); len(strays) > 0 {
+			b.env.T.Errorf("box %s has files of no kind that package statedir lists: %q", b.Name, strays)
 		}
 	}
 }
 
-// AtTheDoor has somebody do something at a door of the box. Its context ends when
+// RunAsRequest has somebody do something at a door of the box. Its context ends when
 // the box goes off, which waits for it, as a door does.
-func (b *Box) AtTheDoor(ctx context.Context, do func(context.Context) error) error {
+func (b *Box) RunAsRequest(ctx context.Context, fn func(context.Context) error) error {
 	if b.Appliance == nil {
-		return errOff
+		return errBoxStopped
 	}
-	b.under.Add(1)
-	defer b.under.Done()
+	b.activeRequests.Add(1)
+	defer b.activeRequests.Done()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(b.doors, cancel)()
-	return do(ctx)
+	defer context.AfterFunc(b.requestCtx, cancel)()
+	return fn(ctx)
 }
 
-var errOff = errors.New("box is off")
+var errBoxStopped = errors.New("box is off")
 
 // Stop ends the box as a planned stop does. It does nothing when the box is off.
 func (b *Box) Stop() {
 	if b.Appliance != nil {
-		b.stop()
+		b.shutdown()
 		b.Appliance = nil
 	}
 }
 
-// BeginAnew has the box forget everything, and start as a fresh one.
-func (b *Box) BeginAnew() {
-	b.w.T.Helper()
-	if err := b.Appliance.BeginAnew(); err != nil {
-		b.w.T.Fatalf("%s begins anew: %v", b.Name, err)
+// ResetAndRestart has the box forget everything, and start as a fresh one.
+func (b *Box) ResetAndRestart() {
+	b.env.T.Helper()
+	if err := b.Appliance.FactoryReset(); err != nil {
+		b.env.T.Fatalf("%s begins anew: %v", b.Name, err)
 	}
 	b.Stop()
 	b.Start()
@@ -196,42 +196,42 @@ func (b *Box) BeginAnew() {
 // Crash pulls the plug: on its disk stays what its files held at this moment, and
 // nothing that the program would have put down before a planned stop.
 func (b *Box) Crash() {
-	b.w.T.Helper()
-	b.Spot.Cut(true)
+	b.env.T.Helper()
+	b.Machine.SetUnplugged(true)
 	synctest.Wait() // nobody writes a file now
-	aside := b.Dir + ".crashed"
-	if err := os.CopyFS(aside, os.DirFS(b.Dir)); err != nil {
-		b.w.T.Fatal(err)
+	crashedCopy := b.StateDir + ".crashed"
+	if err := os.CopyFS(crashedCopy, os.DirFS(b.StateDir)); err != nil {
+		b.env.T.Fatal(err)
 	}
 	b.Stop()
-	if err := os.RemoveAll(b.Dir); err != nil {
-		b.w.T.Fatal(err)
+	if err := os.RemoveAll(b.StateDir); err != nil {
+		b.env.T.Fatal(err)
 	}
-	if err := os.Rename(aside, b.Dir); err != nil {
-		b.w.T.Fatal(err)
+	if err := os.Rename(crashedCopy, b.StateDir); err != nil {
+		b.env.T.Fatal(err)
 	}
 }
 
-// Burn crashes the box and destroys its disk.
-func (b *Box) Burn() {
-	b.w.T.Helper()
-	b.Spot.Cut(true)
+// Destroy crashes the box and destroys its disk.
+func (b *Box) Destroy() {
+	b.env.T.Helper()
+	b.Machine.SetUnplugged(true)
 	b.Stop()
-	if err := os.RemoveAll(b.Dir); err != nil {
-		b.w.T.Fatal(err)
+	if err := os.RemoveAll(b.StateDir); err != nil {
+		b.env.T.Fatal(err)
 	}
 }
 
-// Until waits until cond holds, and returns how long that took. It looks ten times
+// WaitUntil waits until cond holds, and returns how long that took. It looks ten times
 // a second, and ends the test after max.
-func (w *World) Until(what string, max time.Duration, cond func() bool) time.Duration {
+func (w *Env) WaitUntil(what string, timeout time.Duration, cond func() bool) time.Duration {
 	w.T.Helper()
-	begun := time.Now()
+	start := time.Now()
 	for !cond() {
-		if time.Since(begun) > max {
-			w.T.Fatalf("not within %v: %s", max, what)
+		if time.Since(start) > timeout {
+			w.T.Fatalf("not within %v: %s", timeout, what)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	return time.Since(begun)
+	return time.Since(start)
 }

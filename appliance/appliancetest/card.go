@@ -11,50 +11,50 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// BoxWithCard starts a fresh box on a spot, from a card with settings.
-func (w *World) BoxWithCard(s seed.Seed, at *p2ptest.Spot) *Box {
+// StartBoxFromCard starts a fresh box on a spot, from a card with settings.
+func (w *Env) StartBoxFromCard(s seed.Seed, machine *p2ptest.Machine) *Box {
 	w.T.Helper()
-	b := &Box{Name: s.Box, House: s.House, Spot: at, Log: &Log{}, Dir: filepath.Join(w.dir, s.Box), Boot: filepath.Join(w.dir, s.Box+".card"), w: w}
-	if err := os.MkdirAll(b.Boot, 0o700); err != nil {
+	b := &Box{Name: s.BoxName, House: s.HouseName, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, s.BoxName), BootDir: filepath.Join(w.tempDir, s.BoxName+".card"), env: w}
+	if err := os.MkdirAll(b.BootDir, 0o700); err != nil {
 		w.T.Fatal(err)
 	}
-	b.WriteCard("redhen.toml", seed.Render(s))
+	b.WriteCardFile("redhen.toml", seed.EncodeTOML(s))
 	w.boxes = append(w.boxes, b)
 	b.Start()
 	return b
 }
 
-// WriteCard puts a file onto the box's card; it is read at the next start.
-func (b *Box) WriteCard(name string, content []byte) {
-	b.w.T.Helper()
-	if err := os.WriteFile(filepath.Join(b.Boot, name), content, 0o600); err != nil {
-		b.w.T.Fatal(err)
+// WriteCardFile puts a file onto the box's card; it is read at the next start.
+func (b *Box) WriteCardFile(name string, content []byte) {
+	b.env.T.Helper()
+	if err := os.WriteFile(filepath.Join(b.BootDir, name), content, 0o600); err != nil {
+		b.env.T.Fatal(err)
 	}
 }
 
-// ReadCard returns a file of the box's card.
-func (b *Box) ReadCard(name string) []byte {
-	b.w.T.Helper()
-	content, err := os.ReadFile(filepath.Join(b.Boot, name))
+// ReadCardFile returns a file of the box's card.
+func (b *Box) ReadCardFile(name string) []byte {
+	b.env.T.Helper()
+	content, err := os.ReadFile(filepath.Join(b.BootDir, name))
 	if err != nil {
-		b.w.T.Fatal(err)
+		b.env.T.Fatal(err)
 	}
 	return content
 }
 
-// Told are the newest lines of the diary at this box.
-func (b *Box) Told() (lines []status.Line) {
-	b.w.T.Helper()
-	err := b.Node().Directory(func(v circlestate.View) error {
-		for _, e := range v.Diary(100) {
-			if line, ok := status.Tell(nil, e, time.Now()); ok {
+// RecentEvents are the newest lines of the diary at this box.
+func (b *Box) RecentEvents() (lines []status.EventLine) {
+	b.env.T.Helper()
+	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+		for _, e := range v.Events(100) {
+			if line, ok := status.DescribeEvent(nil, e, time.Now()); ok {
 				lines = append(lines, line)
 			}
 		}
 		return nil
 	})
 	if err != nil {
-		b.w.T.Fatalf("%s: %v", b.Name, err)
+		b.env.T.Fatalf("%s: %v", b.Name, err)
 	}
 	return lines
 }

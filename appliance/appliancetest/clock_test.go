@@ -15,60 +15,60 @@ import (
 	"redhen/provision/p2p/p2ptest"
 )
 
-// wayTo is how the report of a box explains the way to a house.
-func wayTo(t *testing.T, b *appliancetest.Box, house string) status.Way {
+// connectionStatusTo is how the report of a box explains the way to a house.
+func connectionStatusTo(t *testing.T, b *appliancetest.Box, house string) status.ConnectivityDiagnosis {
 	t.Helper()
-	r, err := b.Watch().Report(t.Context())
+	r, err := b.StatusMonitor().Report(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, h := range r.Houses {
 		if h.Name == house {
-			return h.Way
+			return h.Diagnosis
 		}
 	}
 	t.Fatalf("no house %s in %+v", house, r.Houses)
-	return status.Way{}
+	return status.ConnectivityDiagnosis{}
 }
 
 // Rule: a box that starts with its clock behind, as one does that has no chip for it, and
 // reaches nobody says that its clock is the reason, as long as it is.
-func TestABoxSaysThatItsClockIsWrong(t *testing.T) {
+func TestStatus_ReportsWrongClock(t *testing.T) {
 	disk := filepath.Join(t.TempDir(), "mill")
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
-		oak, mill := w.Box("oak", "Oak Street", w.Net.Spot()), w.Box("mill", "Mill Lane", w.Net.Spot())
+		oak, mill := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		time.Sleep(30 * time.Minute)
-		oak.Found("Henhouse", "ada")
+		oak.CreateCircle("Henhouse", "ada")
 		mill.Join(oak, "bert")
-		w.AwaitComplete(2, 5*time.Minute)
-		if way := wayTo(t, mill, "Oak Street"); way.Code != status.WayDirect {
-			t.Errorf("with the clock right: %+v", way)
+		w.WaitForReplication(2, 5*time.Minute)
+		if connection := connectionStatusTo(t, mill, "Oak Street"); connection.Code != status.DiagnosisDirect {
+			t.Errorf("with the clock right: %+v", connection)
 		}
 		mill.Stop()
-		if err := os.CopyFS(disk, os.DirFS(mill.Dir)); err != nil {
+		if err := os.CopyFS(disk, os.DirFS(mill.StateDir)); err != nil {
 			t.Fatal(err)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) { // another clock, which begins where the first one did
 		w := appliancetest.New(t, appliancetest.Config{})
-		mill := w.Box("mill", "Mill Lane", w.Net.Spot())
-		mill.Burn()
-		if err := os.CopyFS(mill.Dir, os.DirFS(disk)); err != nil {
+		mill := w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+		mill.Destroy()
+		if err := os.CopyFS(mill.StateDir, os.DirFS(disk)); err != nil {
 			t.Fatal(err)
 		}
 		mill.Start()
-		var way status.Way
-		w.Until("the report", time.Minute, func() bool { way = wayTo(t, mill, "Oak Street"); return way.Why != "" })
-		if way.Code != status.WayClock || !strings.Contains(way.Why, "The clock of this box is behind by") || way.Do == "" {
-			t.Errorf("with the clock behind: %+v", way)
+		var connection status.ConnectivityDiagnosis
+		w.WaitUntil("the report", time.Minute, func() bool { connection = connectionStatusTo(t, mill, "Oak Street"); return connection.Reason != "" })
+		if connection.Code != status.DiagnosisClockBehind || !strings.Contains(connection.Reason, "The clock of this box is behind by") || connection.Action == "" {
+			t.Errorf("with the clock behind: %+v", connection)
 		}
-		if slow := mill.Host().Outlook().Slow; slow < 20*time.Minute || slow > 40*time.Minute {
-			t.Errorf("the clock is behind by %v", slow)
+		if clockLag := mill.Host().Reachability().ClockLag; clockLag < 20*time.Minute || clockLag > 40*time.Minute {
+			t.Errorf("the clock is behind by %v", clockLag)
 		}
 		time.Sleep(45 * time.Minute) // the clock is right now, or as good
-		if way := wayTo(t, mill, "Oak Street"); way.Code == status.WayClock || way.Code == status.WayDirect {
-			t.Errorf("with the clock right again, and nobody there: %+v", way)
+		if connection := connectionStatusTo(t, mill, "Oak Street"); connection.Code == status.DiagnosisClockBehind || connection.Code == status.DiagnosisDirect {
+			t.Errorf("with the clock right again, and nobody there: %+v", connection)
 		}
 	})
 }

@@ -21,119 +21,119 @@ import (
 	"redhen/provision/testtier"
 )
 
-// marked is the person whose files are looked at. Her name is in the circle's records, and in the names of her files.
-const marked = "zenobia"
+// markerUser is the person whose files are looked at. Her name is in the circle's records, and in the names of her files.
+const markerUser = "zenobia"
 
 // The table under "Damage" in raftnode/DESIGN.md says what whole boxes do.
-func TestTheTableOfDamage(t *testing.T) {
+func TestDamage_MatchesDesignTable(t *testing.T) {
 	design, err := os.ReadFile("../../raftnode/DESIGN.md")
 	must(t, err)
-	rows, err := corrupt.Table(string(design))
+	rows, err := corrupt.ParseDamageTable(string(design))
 	must(t, err)
-	one, three := makeCards(t, 1), makeCards(t, 3)
+	one, three := prepareSavedDisks(t, 1), prepareSavedDisks(t, 3)
 	for i, row := range rows {
-		for _, c := range cellsOf(row, i) {
-			t.Run(fmt.Sprintf("%s/%s/%s", c.subject.Name, c.harm, c.company), func(t *testing.T) {
-				if c.cards = three; c.company == corrupt.Alone {
-					c.cards = one
+		for _, c := range damageCasesForRow(row, i) {
+			t.Run(fmt.Sprintf("%s/%s/%s", c.fileGroup.Name, c.damage, c.situation), func(t *testing.T) {
+				if c.savedDisks = three; c.situation == corrupt.NoPeers {
+					c.savedDisks = one
 				}
-				synctest.Test(t, c.walk)
+				synctest.Test(t, c.run)
 			})
 		}
 	}
 }
 
-// cards are the disks of a circle that is off; the first box is the one to be harmed.
-type cards struct {
-	dir     string
-	boxes   int
-	until   time.Time         // it ran
-	files   map[string][]byte // that all houses have
-	waiting map[string][]byte // that were written while the first was apart
+// savedDisks are the disks of a circle that is off; the first box is the one to be harmed.
+type savedDisks struct {
+	dir             string
+	boxCount        int
+	stoppedAt       time.Time         // it ran
+	replicatedFiles map[string][]byte // that all houses have
+	pendingFiles    map[string][]byte // that were written while the first was apart
 }
 
-func (c *cards) yesterday() string { return filepath.Join(c.dir, "yesterday") }
+func (c *savedDisks) earlierCopyDir() string { return filepath.Join(c.dir, "yesterday") }
 
-// world has boxes that are off, at the same addresses each time.
-func (c *cards) world(t *testing.T) *appliancetest.World {
+// newEnv has boxes that are off, at the same addresses each time.
+func (c *savedDisks) newEnv(t *testing.T) *appliancetest.Env {
 	w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}})
-	for _, name := range []string{"oak", "mill", "hill"}[:c.boxes] {
-		w.Off(name, name+" house", w.Net.Spot())
+	for _, name := range []string{"oak", "mill", "hill"}[:c.boxCount] {
+		w.AddStoppedBox(name, name+" house", w.Net.AddMachine())
 	}
 	return w
 }
 
-// makeCards has a circle live for two days.
-func makeCards(t *testing.T, boxes int) *cards {
-	c := &cards{dir: t.TempDir(), boxes: boxes, files: map[string][]byte{}, waiting: map[string][]byte{}}
+// prepareSavedDisks has a circle live for two days.
+func prepareSavedDisks(t *testing.T, boxes int) *savedDisks {
+	c := &savedDisks{dir: t.TempDir(), boxCount: boxes, replicatedFiles: map[string][]byte{}, pendingFiles: map[string][]byte{}}
 	synctest.Test(t, func(t *testing.T) {
-		w := c.world(t)
+		w := c.newEnv(t)
 		oak := w.Boxes()[0]
 		oak.Start()
-		oak.Found("Henhouse", "ada")
+		oak.CreateCircle("Henhouse", "ada")
 		for _, b := range w.Boxes()[1:] {
 			b.Start()
 			b.Join(oak, b.Name+"er")
 		}
-		oak.AddAccount(marked)
-		w.Until("the level has risen", 10*time.Minute, func() bool { return oak.Node().Level() > 1 })
-		c.day(w, 1)
-		must(t, corrupt.Copy(c.yesterday(), oak.Dir))
+		oak.AddAccount(markerUser)
+		w.WaitUntil("the level has risen", 10*time.Minute, func() bool { return oak.Node().Level() > 1 })
+		c.simulateDay(w, 1)
+		must(t, corrupt.CopyStateDir(c.earlierCopyDir(), oak.StateDir))
 		oak.Start()
-		c.day(w, 2)
+		c.simulateDay(w, 2)
 		for _, b := range w.Boxes() {
 			b.Stop()
-			must(t, corrupt.Copy(filepath.Join(c.dir, b.Name), b.Dir))
+			must(t, corrupt.CopyStateDir(filepath.Join(c.dir, b.Name), b.StateDir))
 		}
-		c.until = time.Now()
+		c.stoppedAt = time.Now()
 	})
 	return c
 }
 
-// day has the first box write, together and then apart, and go off.
-func (c *cards) day(w *appliancetest.World, day byte) {
+// simulateDay has the first box write, together and then apart, and go off.
+func (c *savedDisks) simulateDay(w *appliancetest.Env, day byte) {
 	oak := w.Boxes()[0]
 	write := func(into map[string][]byte, size int) {
-		name := fmt.Sprintf("/%s %d %d", marked, day, size)
-		into[name] = random(day, size)
-		oak.Write(marked, name, into[name])
+		name := fmt.Sprintf("/%s %d %d", markerUser, day, size)
+		into[name] = randomBytes(day, size)
+		oak.MustWrite(markerUser, name, into[name])
 	}
-	w.AwaitComplete(c.boxes, 5*time.Minute)
-	maps.Copy(c.files, c.waiting)
-	clear(c.waiting)
-	oak.Invite()
-	write(c.files, 100)
-	write(c.files, 100_000)
+	w.WaitForReplication(c.boxCount, 5*time.Minute)
+	maps.Copy(c.replicatedFiles, c.pendingFiles)
+	clear(c.pendingFiles)
+	oak.CreateTicket()
+	write(c.replicatedFiles, 100)
+	write(c.replicatedFiles, 100_000)
 	time.Sleep(2 * time.Minute) // simulated: notes are written
-	if c.boxes > 1 {
-		oak.Spot.Cut(true)
+	if c.boxCount > 1 {
+		oak.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
-		write(c.waiting, 200)
-		write(c.waiting, 300)
+		write(c.pendingFiles, 200)
+		write(c.pendingFiles, 300)
 	}
 	oak.Stop()
 }
 
-// cell is one thing to try.
-type cell struct {
-	*cards
-	row     corrupt.Row
-	subject corrupt.Subject
-	harm    corrupt.Harm
-	company corrupt.Company
+// damageCase is one thing to try.
+type damageCase struct {
+	*savedDisks
+	row       corrupt.Row
+	fileGroup corrupt.FileGroup
+	damage    corrupt.Damage
+	situation corrupt.PeerSituation
 }
 
-// cellsOf returns what is tried of the nth row.
-func cellsOf(row corrupt.Row, n int) (list []cell) {
-	subjects := []corrupt.Subject{row.Together()}
+// damageCasesForRow returns what is tried of the nth row.
+func damageCasesForRow(row corrupt.Row, n int) (list []damageCase) {
+	groups := []corrupt.FileGroup{row.CombinedFileGroup()}
 	if testtier.Night {
-		subjects = row.Subjects
+		groups = row.FileGroups
 	}
-	for _, s := range subjects {
-		for _, h := range row.Harms {
-			for _, company := range corrupt.Companies() {
-				if row.Cells[company].Works != corrupt.NoFile {
-					list = append(list, cell{row: row, subject: s, harm: h, company: company})
+	for _, s := range groups {
+		for _, h := range row.Damages {
+			for _, situation := range corrupt.AllPeerSituations() {
+				if row.Expectations[situation].Availability != corrupt.NotApplicable {
+					list = append(list, damageCase{row: row, fileGroup: s, damage: h, situation: situation})
 				}
 			}
 		}
@@ -144,29 +144,29 @@ func cellsOf(row corrupt.Row, n int) (list []cell) {
 	return list
 }
 
-func (c cell) walk(t *testing.T) {
-	time.Sleep(time.Until(c.until) + time.Minute) // simulated
-	w := c.world(t)
+func (c damageCase) run(t *testing.T) {
+	time.Sleep(time.Until(c.stoppedAt) + time.Minute) // simulated
+	w := c.newEnv(t)
 	for _, b := range w.Boxes() {
-		must(t, corrupt.Copy(b.Dir, filepath.Join(c.dir, b.Name)))
+		must(t, corrupt.CopyStateDir(b.StateDir, filepath.Join(c.dir, b.Name)))
 	}
-	oak, friends := w.Boxes()[0], w.Boxes()[1:]
-	changed, err := corrupt.Card{Dir: oak.Dir, Yesterday: c.yesterday(), Mark: marked}.Suffer(c.harm, c.subject.Kinds)
+	oak, peers := w.Boxes()[0], w.Boxes()[1:]
+	changed, err := corrupt.Disk{Dir: oak.StateDir, EarlierCopyDir: c.earlierCopyDir(), Marker: markerUser}.ApplyDamage(c.damage, c.fileGroup.Kinds)
 	if must(t, err); !changed {
 		t.Skip("that leaves the file as it is")
 	}
-	if c.company == corrupt.There {
-		startAll(friends)
+	if c.situation == corrupt.PeersOnline {
+		startAll(peers)
 	}
 	oak.Start()
-	mustNotBeNew(t, oak)
+	mustNotBeClaimable(t, oak)
 	time.Sleep(20 * time.Second)
-	want := c.atOnce(t, oak)
-	if c.company == corrupt.Away {
-		startAll(friends)
+	want := c.checkInitialBehavior(t, oak)
+	if c.situation == corrupt.PeersOffline {
+		startAll(peers)
 	}
-	if c.company != corrupt.Alone && !c.row.Keeper {
-		mustHeal(t, w, want)
+	if c.situation != corrupt.NoPeers && !c.row.NeedsKeeper {
+		mustRecover(t, w, want)
 	}
 }
 
@@ -176,53 +176,53 @@ func startAll(boxes []*appliancetest.Box) {
 	}
 }
 
-func mustNotBeNew(t *testing.T, b *appliancetest.Box) {
+func mustNotBeClaimable(t *testing.T, b *appliancetest.Box) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if b.Circle().Found(ctx, "Foxhole", b.Place(), appliancetest.PersonOf("fox")) == nil {
+	if b.Circle().Create(ctx, "Foxhole", b.Location(), appliancetest.UserFor("fox")) == nil {
 		t.Fatal("a stranger has claimed the box")
 	}
 }
 
-// atOnce holds the box against the table, and returns the files that must be everywhere in the end.
-func (c cell) atOnce(t *testing.T, b *appliancetest.Box) map[string][]byte {
-	files := maps.Clone(c.files)
-	maps.Copy(files, c.waiting)
-	read, unread := readAll(t, b, files)
+// checkInitialBehavior holds the box against the table, and returns the files that must be everywhere in the end.
+func (c damageCase) checkInitialBehavior(t *testing.T, b *appliancetest.Box) map[string][]byte {
+	files := maps.Clone(c.replicatedFiles)
+	maps.Copy(files, c.pendingFiles)
+	read, readErr := countReadableFiles(t, b, files)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	after := random(9, 70_000)
-	_, unwritten := b.TryWrite(ctx, marked, "/after", after)
-	if got, want := corrupt.Seen(read, len(files), unwritten == nil), c.row.Cells[c.company].Works; !want.Allows(got) {
-		t.Errorf("works: %s; the table has %s\nreading: %v\nwriting: %v", got, want, unread, unwritten)
+	after := randomBytes(9, 70_000)
+	_, writeErr := b.TryWrite(ctx, markerUser, "/after", after)
+	if got, want := corrupt.ObservedAvailability(read, len(files), writeErr == nil), c.row.Expectations[c.situation].Availability; !want.Allows(got) {
+		t.Errorf("works: %s; the table has %s\nreading: %v\nwriting: %v", got, want, readErr, writeErr)
 	}
-	c.mustSay(t, b)
-	if c.row.Loses {
-		files = maps.Clone(c.files)
+	c.mustReportFaults(t, b)
+	if c.row.LosesData {
+		files = maps.Clone(c.replicatedFiles)
 	}
-	if unwritten == nil {
+	if writeErr == nil {
 		files["/after"] = after
 	}
 	return files
 }
 
-// mustSay gives the box six minutes to say what the table has, and nothing else.
-func (c cell) mustSay(t *testing.T, b *appliancetest.Box) {
+// mustReportFaults gives the box six minutes to say what the table has, and nothing else.
+func (c damageCase) mustReportFaults(t *testing.T, b *appliancetest.Box) {
 	var err error
 	for range 72 {
 		time.Sleep(5 * time.Second) // simulated
-		if err = c.row.Cells[c.company].Says(faultsAt(t, b), c.company.Usual()...); err == nil {
+		if err = c.row.Expectations[c.situation].CheckFaults(reportedFaults(t, b), c.situation.BaselineFaults()...); err == nil {
 			return
 		}
 	}
 	t.Error(err)
 }
 
-// readAll returns how many of the files can be read. None may have other bytes.
-func readAll(t *testing.T, b *appliancetest.Box, files map[string][]byte) (read int, unread error) {
+// countReadableFiles returns how many of the files can be read. None may have other bytes.
+func countReadableFiles(t *testing.T, b *appliancetest.Box, files map[string][]byte) (read int, readErr error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	fs, err := b.Files(ctx, marked)
+	fs, err := b.OpenUserSpace(ctx, markerUser)
 	if err != nil {
 		return 0, err
 	}
@@ -234,23 +234,23 @@ func readAll(t *testing.T, b *appliancetest.Box, files map[string][]byte) (read 
 			f.Close()
 		}
 		if err != nil {
-			unread = errors.Join(unread, fmt.Errorf("%s: %w", name, err))
+			readErr = errors.Join(readErr, fmt.Errorf("%s: %w", name, err))
 		} else if read++; !bytes.Equal(got.Bytes(), want) {
 			t.Errorf("%s has other bytes at %s", name, b.Name)
 		}
 	}
-	return read, unread
+	return read, readErr
 }
 
-// mustHeal waits until all houses have equal states, and the first has all files on its own disk.
-func mustHeal(t *testing.T, w *appliancetest.World, files map[string][]byte) {
-	oak, friends := w.Boxes()[0], w.Boxes()[1:]
-	w.Until("all are whole, with equal states", 5*time.Minute, func() bool {
+// mustRecover waits until all houses have equal states, and the first has all files on its own disk.
+func mustRecover(t *testing.T, w *appliancetest.Env, files map[string][]byte) {
+	oak, peers := w.Boxes()[0], w.Boxes()[1:]
+	w.WaitUntil("all are whole, with equal states", 5*time.Minute, func() bool {
 		time.Sleep(time.Second) // simulated
-		return !slices.ContainsFunc(friends, func(b *appliancetest.Box) bool { return !sameStates(b, oak) }) && w.Complete(3)
+		return !slices.ContainsFunc(peers, func(b *appliancetest.Box) bool { return !haveSameStates(b, oak) }) && w.IsFullyReplicated(3)
 	})
-	oak.Spot.Cut(true)
-	if _, err := readAll(t, oak, files); err != nil {
+	oak.Machine.SetUnplugged(true)
+	if _, err := countReadableFiles(t, oak, files); err != nil {
 		t.Errorf("healed, and lacks %v", err)
 	}
 }

@@ -16,55 +16,55 @@ import (
 // with the password they have, read everything that was kept in two houses, and
 // write. A fresh box of the same keeper takes the place of the burnt one while they
 // do, by the word of two keepers, and in the end every replica is complete again.
-func TestAHouseBurns(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
+func TestFire_CircleSurvivesAndReplacesLostBox(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		files := map[string][]byte{}
 		for i := range 20 {
-			path, body := fmt.Sprintf("/photo %d.jpg", i), random(byte(i), 1000+i*70_000)
-			if a := c.hill.Write("zoe", path, body); a.Kept >= 2 {
+			path, body := fmt.Sprintf("/photo %d.jpg", i), randomBytes(byte(i), 1000+i*70_000)
+			if a := c.hill.MustWrite("zoe", path, body); a.Copies >= 2 {
 				files[path] = body
 			}
 		}
-		c.hill.Write("carl", "/mine.txt", []byte("carl's own"))
+		c.hill.MustWrite("carl", "/mine.txt", []byte("carl's own"))
 		if len(files) != 20 {
 			t.Errorf("only %d of 20 files were kept in two houses", len(files))
 		}
-		c.hill.Burn()
+		c.hill.Destroy()
 
 		for path, body := range files {
-			c.mill.Holds("zoe", path, body)
-			c.oak.Holds("zoe", path, body)
+			c.mill.MustHaveFile("zoe", path, body)
+			c.oak.MustHaveFile("zoe", path, body)
 		}
-		c.mill.Holds("carl", "/mine.txt", []byte("carl's own"))
-		begun := time.Now()
-		if a := c.mill.Write("carl", "/after the fire.txt", []byte("safe")); a.Kept < 2 {
-			t.Errorf("kept in %d houses with two left", a.Kept)
+		c.mill.MustHaveFile("carl", "/mine.txt", []byte("carl's own"))
+		start := time.Now()
+		if a := c.mill.MustWrite("carl", "/after the fire.txt", []byte("safe")); a.Copies < 2 {
+			t.Errorf("kept in %d houses with two left", a.Copies)
 		}
-		t.Logf("first write after the fire took %v", time.Since(begun))
+		t.Logf("first write after the fire took %v", time.Since(start))
 
-		d := keepWriting(t, c.mill)
-		dale := c.Box("dale", "Dale Farm", c.Net.Router(p2ptest.PortRestricted).Spot())
+		writer := startBackgroundWriter(t, c.mill)
+		dale := c.StartBox("dale", "Dale Farm", c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		dale.Join(c.oak, "carl") // whose house it was
 		for i, keeper := range []string{"ada", "bert"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			more, err := c.mill.Circle().Replace(ctx, "hill", "dale", keeper, appliancetest.Password(keeper))
+			signaturesNeeded, err := c.mill.Circle().ReplaceBox(ctx, "hill", "dale", keeper, appliancetest.PasswordFor(keeper))
 			cancel()
-			if err != nil || more != 1-i {
-				t.Fatalf("%s says that hill is replaced: %d more needed, %v", keeper, more, err)
+			if err != nil || signaturesNeeded != 1-i {
+				t.Fatalf("%s says that hill is replaced: %d more needed, %v", keeper, signaturesNeeded, err)
 			}
 		}
-		t.Logf("complete %v after the second keeper's word", c.AwaitComplete(3, 5*time.Minute))
+		t.Logf("complete %v after the second keeper's word", c.WaitForReplication(3, 5*time.Minute))
 		for path, body := range files {
-			dale.Holds("zoe", path, body)
+			dale.MustHaveFile("zoe", path, body)
 		}
-		d.check(t, c)
-		dale.Holds("carl", "/after the fire.txt", []byte("safe"))
-		for _, sh := range dale.Status().Shards {
-			if sh.Owes || sh.Replica == 0 {
+		writer.stopAndVerify(t, c)
+		dale.MustHaveFile("carl", "/after the fire.txt", []byte("safe"))
+		for _, sh := range dale.NodeStatus().Shards {
+			if sh.MissingChunks || sh.Replica == 0 {
 				t.Errorf("dale: %+v", sh)
 			}
 		}
-		if n := len(dale.Status().Shards); n < 5 {
+		if n := len(dale.NodeStatus().Shards); n < 5 {
 			t.Errorf("dale has %d shards: not all that burnt", n)
 		}
 	})

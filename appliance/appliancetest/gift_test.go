@@ -16,10 +16,10 @@ import (
 	"redhen/provision/seed"
 )
 
-// aGift is a gift of the box at the house, for gil.
-func aGift(t *testing.T, from *appliancetest.Box, waived bool) circle.Present {
+// prepareGift is a gift of the box at the house, for gil.
+func prepareGift(t *testing.T, giver *appliancetest.Box, preapproved bool) circle.PreparedGift {
 	t.Helper()
-	p, err := from.Circle().Gift(circle.Gift{Place: circle.Place{House: "Gift House", Box: "gift"}, Keeper: "gil", Waived: waived})
+	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{House: "Gift House", Box: "gift"}, RecipientLogin: "gil", PreApproved: preapproved})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,64 +28,64 @@ func aGift(t *testing.T, from *appliancetest.Box, waived bool) circle.Present {
 
 // A gift is plugged in weeks later, behind a router, and joins without anybody's doing
 // but the giver's one tap. Until that it knows nothing of the circle but its name.
-func TestAGiftJoinsWhenItIsPluggedIn(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		c.oak.Write("zoe", "/hello.txt", []byte("hello"))
-		p := aGift(t, c.mill, false) // the giver sits behind a router, too
-		gift := c.BoxWithCard(p.Seed, c.Net.Router(p2ptest.PortRestricted).Spot())
-		c.Until("the gift waits for the giver's yes", 2*time.Minute, func() bool {
-			return gift.Appliance.Start().State().Doing == firstboot.Waiting
+func TestGift_JoinsWhenPluggedIn(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		c.oak.MustWrite("zoe", "/hello.txt", []byte("hello"))
+		p := prepareGift(t, c.mill, false) // the giver sits behind a router, too
+		gift := c.StartBoxFromCard(p.Seed, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		c.WaitUntil("the gift waits for the giver's yes", 2*time.Minute, func() bool {
+			return gift.Appliance.FirstBoot().State().Stage == firstboot.StageAwaitingApproval
 		})
 		time.Sleep(2 * time.Minute)
-		if gift.Circle().Claimed() || len(gift.Status().Shards) != 0 || c.oak.Circle().Roster().Active(gift.ID()) {
+		if gift.Circle().IsClaimed() || len(gift.NodeStatus().Shards) != 0 || c.oak.Circle().Roster().IsActive(gift.ID()) {
 			t.Fatal("the gift knows the circle before the giver said yes")
 		}
-		pending := c.mill.Circle().Desk().Pending()
+		pending := c.mill.Circle().Inviter().PendingJoins()
 		if len(pending) != 1 || !pending[0].Application.Gift || pending[0].Application.HouseName != "Gift House" {
 			t.Fatalf("pending %+v", pending)
 		}
-		if err := c.mill.Circle().Desk().Approve(t.Context(), gift.ID()); err != nil {
+		if err := c.mill.Circle().Inviter().Approve(t.Context(), gift.ID()); err != nil {
 			t.Fatal(err)
 		}
-		c.Until("the gift knows its circle", time.Minute, func() bool { return gift.About().Claimed })
-		if about := gift.About(); !about.Gift || !about.Paper || about.ClaimCode != "" || about.House != "Gift House" || !about.Start.IsZero() {
+		c.WaitUntil("the gift knows its circle", time.Minute, func() bool { return gift.BoxInfo().Claimed })
+		if about := gift.BoxInfo(); !about.IsGift || !about.HasPrintedClaimCode || about.ClaimCode != "" || about.House != "Gift House" || !about.FirstBoot.IsZero() {
 			t.Errorf("about %+v", about)
 		}
-		c.Until("the ticket is wiped from the card", time.Minute, func() bool { return !bytes.Contains(gift.ReadCard("redhen.toml"), []byte(p.Seed.Ticket)) })
-		me, _ := c.oak.Circle().Roster().Box(gift.ID())
-		if bert, err := c.oak.Circle().Account("bert"); err != nil || me.Keeper != bert.ID {
-			t.Errorf("kept by %v, want the giver; %v", me.Keeper, err)
+		c.WaitUntil("the ticket is wiped from the card", time.Minute, func() bool { return !bytes.Contains(gift.ReadCardFile("redhen.toml"), []byte(p.Seed.Ticket)) })
+		rosterEntry, _ := c.oak.Circle().Roster().Box(gift.ID())
+		if bert, err := c.oak.Circle().Account("bert"); err != nil || rosterEntry.Keeper != bert.ID {
+			t.Errorf("kept by %v, want the giver; %v", rosterEntry.Keeper, err)
 		}
-		gift.Shows("zoe", "/hello.txt", []byte("hello"), 2*time.Minute)
-		receive(t, c.World, gift, p)
+		gift.WaitForFile("zoe", "/hello.txt", []byte("hello"), 2*time.Minute)
+		acceptGift(t, c.Env, gift, p)
 	})
 }
 
-// receive has gil take the gift, after the power went once more.
-func receive(t *testing.T, w *appliancetest.World, gift *appliancetest.Box, p circle.Present) {
+// acceptGift has gil take the gift, after the power went once more.
+func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p circle.PreparedGift) {
 	t.Helper()
 	gift.Crash()
 	gift.Start()
-	if !gift.Appliance.Start().Claims(p.Code) || !gift.Circle().Unreceived() {
+	if !gift.Appliance.FirstBoot().MatchesClaimCode(p.ClaimCode) || !gift.Circle().IsUnclaimedGift() {
 		t.Fatal("the gift has forgotten its code, or that it is one")
 	}
-	if err := gift.Circle().Receive(t.Context(), appliancetest.PersonOf("gil")); err != nil {
+	if err := gift.Circle().ClaimGift(t.Context(), appliancetest.UserFor("gil")); err != nil {
 		t.Fatal(err)
 	}
-	gift.Appliance.Start().Received()
-	gift.Keeper = "gil"
+	gift.Appliance.FirstBoot().ClearClaimCode()
+	gift.KeeperLogin = "gil"
 	oak := w.Boxes()[0]
-	w.Until("oak knows who keeps the gift", time.Minute, func() bool {
+	w.WaitUntil("oak knows who keeps the gift", time.Minute, func() bool {
 		gil, err := oak.Circle().Account("gil")
-		me, _ := oak.Circle().Roster().Box(gift.ID())
-		return err == nil && me.Keeper == gil.ID && !me.Gift
+		rosterEntry, _ := oak.Circle().Roster().Box(gift.ID())
+		return err == nil && rosterEntry.Keeper == gil.ID && !rosterEntry.Gift
 	})
-	gift.Write("gil", "/mine.txt", []byte("mine"))
-	oak.Shows("gil", "/mine.txt", []byte("mine"), time.Minute)
-	if err := gift.Circle().Receive(t.Context(), appliancetest.PersonOf("eve")); err == nil {
+	gift.MustWrite("gil", "/mine.txt", []byte("mine"))
+	oak.WaitForFile("gil", "/mine.txt", []byte("mine"), time.Minute)
+	if err := gift.Circle().ClaimGift(t.Context(), appliancetest.UserFor("eve")); err == nil {
 		t.Error("taken twice")
 	}
-	lines := tellings(t, oak)
+	lines := recentEventsText(t, oak)
 	for _, want := range []string{"Gift at Gift House joined the circle.", "Gil keeps gift at Gift House now."} {
 		if !strings.Contains(lines, want) {
 			t.Errorf("the diary lacks %q: %s", want, lines)
@@ -95,67 +95,67 @@ func receive(t *testing.T, w *appliancetest.World, gift *appliancetest.Box, p ci
 
 // A gift that its giver waived asks nobody. The giver has
 // another address, was off for some days, and is found through another house.
-func TestAGiftFindsAGiverWhoMoved(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		p := aGift(t, c.mill, true)
-		if len(p.Seed.Ways) == 0 {
+func TestGift_FindsGiverAtNewAddress(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		p := prepareGift(t, c.mill, true)
+		if len(p.Seed.Routes) == 0 {
 			t.Fatal("the seed names no further way")
 		}
 		time.Sleep(time.Minute)
-		c.millR.Move()
+		c.millRouter.ChangeWANAddr()
 		c.mill.Stop()
-		gift := c.BoxWithCard(p.Seed, c.Net.Router(p2ptest.PortRestricted).Spot())
-		c.Until("the gift says that nobody answers", 5*time.Minute, func() bool {
-			st := gift.Appliance.Start().State()
-			return st.Doing == firstboot.Looking && strings.Contains(st.Sentence, "does not answer yet")
+		gift := c.StartBoxFromCard(p.Seed, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		c.WaitUntil("the gift says that nobody answers", 5*time.Minute, func() bool {
+			st := gift.Appliance.FirstBoot().State()
+			return st.Stage == firstboot.StageSearching && strings.Contains(st.EnglishMessage, "does not answer yet")
 		})
 		gift.Crash()
 		gift.Start()
 		time.Sleep(2 * time.Minute)
 		c.mill.Start()
-		t.Logf("in after %v", c.Until("the gift is in the circle", 10*time.Minute, func() bool { return gift.About().Claimed }))
-		gift.Keeper = "bert"
-		c.AwaitComplete(3, 10*time.Minute)
+		t.Logf("in after %v", c.WaitUntil("the gift is in the circle", 10*time.Minute, func() bool { return gift.BoxInfo().Claimed }))
+		gift.KeeperLogin = "bert"
+		c.WaitForReplication(3, 10*time.Minute)
 	})
 }
 
 // A member who has an account, with or without a box, may be the one who gets it.
-func TestAGiftForSomebodyOfTheCircle(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		gift := c.BoxWithCard(aGift(t, c.oak, true).Seed, c.Net.Spot())
-		c.Until("the gift is in the circle", 2*time.Minute, func() bool { return gift.About().Claimed })
-		wrong := appliancetest.PersonOf("zoe")
+func TestGift_AcceptedByExistingUser(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		gift := c.StartBoxFromCard(prepareGift(t, c.oak, true).Seed, c.Net.AddMachine())
+		c.WaitUntil("the gift is in the circle", 2*time.Minute, func() bool { return gift.BoxInfo().Claimed })
+		wrong := appliancetest.UserFor("zoe")
 		wrong.Password = "a wrong password"
-		if err := gift.Circle().Receive(t.Context(), wrong); err == nil || !gift.Circle().Unreceived() {
+		if err := gift.Circle().ClaimGift(t.Context(), wrong); err == nil || !gift.Circle().IsUnclaimedGift() {
 			t.Fatalf("taken with a wrong password: %v", err)
 		}
-		if err := gift.Circle().Receive(t.Context(), appliancetest.PersonOf("zoe")); err != nil {
+		if err := gift.Circle().ClaimGift(t.Context(), appliancetest.UserFor("zoe")); err != nil {
 			t.Fatal(err)
 		}
 		zoe, err := gift.Circle().Account("zoe")
-		me, _ := gift.Circle().Roster().Box(gift.ID())
-		if err != nil || me.Keeper != zoe.ID || len(zoe.SealedKey) == 0 {
-			t.Errorf("kept by %v, %v", me.Keeper, err)
+		rosterEntry, _ := gift.Circle().Roster().Box(gift.ID())
+		if err != nil || rosterEntry.Keeper != zoe.ID || len(zoe.SealedKey) == 0 {
+			t.Errorf("kept by %v, %v", rosterEntry.Keeper, err)
 		}
 	})
 }
 
 // Names that the circle has are refused when the gift is made, not when it arrives.
-func TestAGiftNeedsFreshNames(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		for _, g := range []circle.Gift{
-			{Place: circle.Place{House: "mill lane", Box: "gift"}, Keeper: "gil"},
-			{Place: circle.Place{House: "Gift House", Box: "Oak"}, Keeper: "gil"},
-			{Place: circle.Place{House: "Gift House", Box: ""}, Keeper: "gil"},
-			{Place: circle.Place{House: "Gift House", Box: "gift"}, Keeper: "gil smith"},
+func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		for _, g := range []circle.GiftOptions{
+			{Location: circle.BoxLocation{House: "mill lane", Box: "gift"}, RecipientLogin: "gil"},
+			{Location: circle.BoxLocation{House: "Gift House", Box: "Oak"}, RecipientLogin: "gil"},
+			{Location: circle.BoxLocation{House: "Gift House", Box: ""}, RecipientLogin: "gil"},
+			{Location: circle.BoxLocation{House: "Gift House", Box: "gift"}, RecipientLogin: "gil smith"},
 		} {
-			if _, err := c.oak.Circle().Gift(g); err == nil {
+			if _, err := c.oak.Circle().PrepareGift(g); err == nil {
 				t.Errorf("%+v made", g)
 			} else if _, ok := circle.Explain(err); !ok {
 				t.Errorf("%+v: no words for %v", g, err)
 			}
 		}
-		if n := len(c.oak.Circle().Desk().Tickets()); n != 1 {
+		if n := len(c.oak.Circle().Inviter().Tickets()); n != 1 {
 			t.Errorf("%d tickets, want the one of mill", n)
 		}
 	})
@@ -163,41 +163,41 @@ func TestAGiftNeedsFreshNames(t *testing.T) {
 
 // A card that names a circle and a password begins it; a later one resets the password,
 // which all boxes tell.
-func TestACircleByACard(t *testing.T) {
+func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
-		oak := w.BoxWithCard(seed.Seed{Circle: "Henhouse", House: "Oak Street", Box: "oak", Keeper: "ada", Password: seed.Secret(appliancetest.Password("ada"))}, w.Net.Spot())
-		w.Until("oak began its circle", time.Minute, func() bool { return oak.About().Claimed })
-		oak.Keeper = "ada"
-		mill := w.Box("mill", "Mill Lane", w.Net.Spot())
+		oak := w.StartBoxFromCard(seed.Seed{CircleName: "Henhouse", HouseName: "Oak Street", BoxName: "oak", KeeperLogin: "ada", KeeperPassword: seed.Secret(appliancetest.PasswordFor("ada"))}, w.Net.AddMachine())
+		w.WaitUntil("oak began its circle", time.Minute, func() bool { return oak.BoxInfo().Claimed })
+		oak.KeeperLogin = "ada"
+		mill := w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		mill.Join(oak, "bert")
-		w.AwaitComplete(2, 5*time.Minute)
-		oak.Write("ada", "/a.txt", []byte("a"))
+		w.WaitForReplication(2, 5*time.Minute)
+		oak.MustWrite("ada", "/a.txt", []byte("a"))
 
 		oak.Stop()
-		oak.WriteCard("redhen-reset.txt", []byte("password: five white hens\n"))
+		oak.WriteCardFile("redhen-reset.txt", []byte("password: five white hens\n"))
 		oak.Start()
-		w.Until("the new password counts at mill", 2*time.Minute, func() bool {
+		w.WaitUntil("the new password counts at mill", 2*time.Minute, func() bool {
 			_, _, err := mill.Accounts().Login(t.Context(), "ada", "five white hens")
 			return err == nil
 		})
-		if _, _, err := mill.Accounts().Login(t.Context(), "ada", appliancetest.Password("ada")); err == nil {
+		if _, _, err := mill.Accounts().Login(t.Context(), "ada", appliancetest.PasswordFor("ada")); err == nil {
 			t.Error("the old password still counts")
 		}
-		w.Until("mill's diary tells it", time.Minute, func() bool {
-			return strings.Contains(tellings(t, mill), "The password of ada was set anew by somebody who had oak at Oak Street in hand.")
+		w.WaitUntil("mill's diary tells it", time.Minute, func() bool {
+			return strings.Contains(recentEventsText(t, mill), "The password of ada was set anew by somebody who had oak at Oak Street in hand.")
 		})
-		if about := oak.About(); !about.Start.IsZero() {
-			t.Errorf("about %+v", about.Start)
+		if about := oak.BoxInfo(); !about.FirstBoot.IsZero() {
+			t.Errorf("about %+v", about.FirstBoot)
 		}
 	})
 }
 
-// tellings are the lines of the diary at a box.
-func tellings(t *testing.T, b *appliancetest.Box) (all string) {
+// recentEventsText are the lines of the diary at a box.
+func recentEventsText(t *testing.T, b *appliancetest.Box) (all string) {
 	t.Helper()
-	for _, l := range b.Told() {
-		all += l.What + "\n"
+	for _, l := range b.RecentEvents() {
+		all += l.Description + "\n"
 	}
 	return all
 }

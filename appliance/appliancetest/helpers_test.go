@@ -17,19 +17,19 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func faultsAt(t *testing.T, b *appliancetest.Box) []status.Fault {
-	if why := b.Stuck(); !why.IsZero() {
-		return []status.Fault{{Code: status.Code(why.Code)}}
+func reportedFaults(t *testing.T, b *appliancetest.Box) []status.Fault {
+	if reason := b.DegradedReason(); !reason.IsZero() {
+		return []status.Fault{{Code: status.FaultCode(reason.Code)}}
 	}
-	r, err := b.Watch().Report(t.Context())
+	r, err := b.StatusMonitor().Report(t.Context())
 	if err != nil {
 		t.Fatalf("it says nothing: %v", err)
 	}
 	return r.Faults
 }
 
-func sameStates(a, b *appliancetest.Box) bool {
-	for _, shard := range a.Shards() {
+func haveSameStates(a, b *appliancetest.Box) bool {
+	for _, shard := range a.ShardIDs() {
 		i, x, err := a.Node().StateHash(shard)
 		j, y, err2 := b.Node().StateHash(shard)
 		if errors.Join(err, err2) != nil || i != j || x != y {

@@ -19,14 +19,14 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func robinsPassword() string { return basicAuth("robin", appliancetest.Password("robin")) }
+func robinBasicAuth() string { return basicAuth("robin", appliancetest.PasswordFor("robin")) }
 
-// fingerprintAt asks as a desktop client does after its restart: without cookies.
-func fingerprintAt(t *testing.T, b *appliancetest.Box) string {
+// fetchDataFingerprint asks as a desktop client does after its restart: without cookies.
+func fetchDataFingerprint(t *testing.T, b *appliancetest.Box) string {
 	t.Helper()
-	var got appliancetest.Page
+	var got appliancetest.Response
 	for range 30 { // a client that gets 503 changes nothing, and comes again
-		if got = b.Browser().Do("PROPFIND", "/remote.php/dav/files/robin/", strings.NewReader(fingerprint), "Depth", "0", "Authorization", robinsPassword()); got.Status != http.StatusServiceUnavailable {
+		if got = b.NewBrowser().Do("PROPFIND", "/remote.php/dav/files/robin/", strings.NewReader(fingerprintPropfind), "Depth", "0", "Authorization", robinBasicAuth()); got.Status != http.StatusServiceUnavailable {
 			break
 		}
 		time.Sleep(time.Second)
@@ -40,53 +40,53 @@ func fingerprintAt(t *testing.T, b *appliancetest.Box) string {
 
 func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 	t.Run("takeover", func(t *testing.T) {
-		inVillage(t, []string{"anna", "bela", "cleo"}, func(v village, boxes []*appliancetest.Box) {
+		withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 			t, mill, oak, elm := v.t, boxes[0], boxes[1], boxes[2]
 			time.Sleep(10*time.Minute + 30*time.Second)
 			mill.Stop()
 			since := "after " + time.Now().Format("15:04")
 			time.Sleep(10 * time.Minute)
-			oak.Write("robin", "/newer.txt", []byte("mill never gets this"))
-			before := fingerprintAt(t, oak)
-			if other := fingerprintAt(t, elm); other != before {
+			oak.MustWrite("robin", "/newer.txt", []byte("mill never gets this"))
+			before := fetchDataFingerprint(t, oak)
+			if other := fetchDataFingerprint(t, elm); other != before {
 				t.Errorf("two houses differ: %s, %s", before, other)
 			}
-			oak.Burn()
-			elm.Burn()
+			oak.Destroy()
+			elm.Destroy()
 			mill.Start()
 			time.Sleep(10 * time.Minute)
-			v.logsIn(mill, "anna").opens("/circle/takeover").says("Anything saved at the other houses " + since)
-			must(t, mill.Circle().TakeOver(t.Context(), []string{"Oak Lane", "Elm Lane"}, "anna", appliancetest.Password("anna")))
-			if fingerprintAt(t, mill) == before {
+			v.logIn(mill, "anna").getPage("/circle/takeover").mustContain("Anything saved at the other houses " + since)
+			must(t, mill.Circle().TakeOver(t.Context(), []string{"Oak Lane", "Elm Lane"}, "anna", appliancetest.PasswordFor("anna")))
+			if fetchDataFingerprint(t, mill) == before {
 				t.Error("the fingerprint is the same after the takeover")
 			}
-			v.Until("the event log names the gap", 5*time.Minute, func() bool { return strings.Contains(diaryFor(t, mill, "robin"), since+" may be missing") })
+			v.WaitUntil("the event log names the gap", 5*time.Minute, func() bool { return strings.Contains(eventLogFor(t, mill, "robin"), since+" may be missing") })
 		})
 	})
 	t.Run("one box", func(t *testing.T) {
-		inVillage(t, []string{"anna"}, func(v village, boxes []*appliancetest.Box) {
+		withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 			t, box := v.t, boxes[0]
 			for _, step := range []struct {
-				name     string
-				whileOff func()
-				changes  bool
+				name         string
+				whileStopped func()
+				changes      bool
 			}{
 				{"a restart", func() { time.Sleep(time.Hour) }, false},
 				{"a copied state directory", func() {
-					must(t, os.Rename(box.Dir, box.Dir+".old"))
-					must(t, os.CopyFS(box.Dir, os.DirFS(box.Dir+".old")))
+					must(t, os.Rename(box.StateDir, box.StateDir+".old"))
+					must(t, os.CopyFS(box.StateDir, os.DirFS(box.StateDir+".old")))
 				}, true},
-				{"an old disk image", func() { time.Sleep(restore.MaxGap + time.Minute) }, true},
-				{"the keeper's word", func() { must(t, restore.MarkStopped(box.Dir)) }, true},
+				{"an old disk image", func() { time.Sleep(restore.MaxDowntime + time.Minute) }, true},
+				{"the keeper's word", func() { must(t, restore.MarkRestoredOffline(box.StateDir)) }, true},
 				{"another restart", func() {}, false},
 			} {
-				before := fingerprintAt(t, box)
+				before := fetchDataFingerprint(t, box)
 				box.Stop()
-				step.whileOff()
+				step.whileStopped()
 				box.Start()
-				after := fingerprintAt(t, box)
-				if time.Sleep(2 * time.Minute); (after != before) != step.changes || fingerprintAt(t, box) != after {
-					t.Errorf("%s: %s, then %s, then %s", step.name, before, after, fingerprintAt(t, box))
+				after := fetchDataFingerprint(t, box)
+				if time.Sleep(2 * time.Minute); (after != before) != step.changes || fetchDataFingerprint(t, box) != after {
+					t.Errorf("%s: %s, then %s, then %s", step.name, before, after, fetchDataFingerprint(t, box))
 				}
 			}
 		})
@@ -94,22 +94,22 @@ func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 }
 
 func TestDAV_WaitsForTheBoxToCatchUp(t *testing.T) {
-	inVillage(t, []string{"anna", "bela", "cleo"}, func(v village, boxes []*appliancetest.Box) {
+	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, mill, oak := v.t, boxes[0], boxes[1]
-		get := func(name string, header ...string) appliancetest.Page {
-			return oak.Browser().Do("GET", "/dav/robin/"+name, nil, append(header, "Authorization", robinsPassword())...)
+		get := func(name string, header ...string) appliancetest.Response {
+			return oak.NewBrowser().Do("GET", "/dav/robin/"+name, nil, append(header, "Authorization", robinBasicAuth())...)
 		}
 		oak.Stop()
 		time.Sleep(10 * time.Second)
-		mill.Write("robin", "/missed.txt", []byte("missed"))
+		mill.MustWrite("robin", "/missed.txt", []byte("missed"))
 		oak.Start()
 		if got := get("missed.txt"); got.Body != "missed" || got.Header.Get("Redhen-Stale") != "" {
 			t.Errorf("right after a start: %d %v", got.Status, got.Header)
 		}
 
-		oak.Spot.Cut(true)
+		oak.Machine.SetUnplugged(true)
 		time.Sleep(20 * time.Second)
-		mill.Write("robin", "/apart.txt", []byte("apart"))
+		mill.MustWrite("robin", "/apart.txt", []byte("apart"))
 		if got := get("missed.txt"); got.Body != "missed" || got.Header.Get("Redhen-Stale") != "1" {
 			t.Errorf("a partitioned box: %d %v", got.Status, got.Header)
 		}
@@ -117,8 +117,8 @@ func TestDAV_WaitsForTheBoxToCatchUp(t *testing.T) {
 			t.Errorf("a partitioned box, asked for a fresh answer: %d", got.Status)
 		}
 
-		oak.Spot.Cut(false)
-		v.Until("oak is connected again", time.Minute, func() bool {
+		oak.Machine.SetUnplugged(false)
+		v.WaitUntil("oak is connected again", time.Minute, func() bool {
 			got := get("apart.txt")
 			if got.Header.Get("Redhen-Stale") == "" && got.Body != "apart" {
 				t.Fatalf("an old answer without the mark: %d", got.Status)
@@ -129,15 +129,15 @@ func TestDAV_WaitsForTheBoxToCatchUp(t *testing.T) {
 }
 
 func TestLogOutElsewhere_OffersToRemovePasskeys(t *testing.T) {
-	inVillage(t, []string{"anna"}, func(v village, boxes []*appliancetest.Box) {
+	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, box := v.t, boxes[0]
 		must(t, box.Circle().AddPasskey(t.Context(), circlestate.AddPasskey{
-			Account: accountIDAt(t, box, "robin"), Passkey: circlestate.Passkey{ID: make([]byte, 16), PublicKey: []byte{1}},
+			Account: mustAccountID(t, box, "robin"), Passkey: circlestate.Passkey{ID: make([]byte, 16), PublicKey: []byte{1}},
 		}))
-		robin := v.logsIn(box, "robin")
-		robin.opens("/me").says("passkey")
-		robin.posts("/me/elsewhere").says("Your passkeys still work")
-		robin.posts("/me/elsewhere", "passkeys", "on").says("Your passkeys are removed")
+		robin := v.logIn(box, "robin")
+		robin.getPage("/me").mustContain("passkey")
+		robin.postForm("/me/elsewhere").mustContain("Your passkeys still work")
+		robin.postForm("/me/elsewhere", "passkeys", "on").mustContain("Your passkeys are removed")
 		if a, err := box.Circle().Account("robin"); err != nil || len(a.Passkeys) != 0 {
 			t.Errorf("%d passkeys are left, %v", len(a.Passkeys), err)
 		}
@@ -145,13 +145,13 @@ func TestLogOutElsewhere_OffersToRemovePasskeys(t *testing.T) {
 }
 
 func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
-	inVillage(t, []string{"anna", "bela"}, func(v village, boxes []*appliancetest.Box) {
+	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, mill := v.t, boxes[0]
 		const secret = "a small file with a secret in it"
-		traces := func() (files []string) {
+		filesWithSecret := func() (files []string) {
 			synctest.Wait()
 			for _, b := range boxes {
-				must(t, filepath.WalkDir(b.Dir, func(path string, e fs.DirEntry, err error) error {
+				must(t, filepath.WalkDir(b.StateDir, func(path string, e fs.DirEntry, err error) error {
 					if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(secret)) { // folders have none
 						files = append(files, path)
 					}
@@ -160,20 +160,20 @@ func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
 			}
 			return files
 		}
-		mill.Write("robin", "/secret.txt", []byte(secret))
+		mill.MustWrite("robin", "/secret.txt", []byte(secret))
 		time.Sleep(time.Minute)
 		for _, path := range []string{"/dav/robin/secret.txt", "/remote.php/dav/trashbin/robin/trash"} {
-			if got := programAt(v.World, mill, "DELETE", path, "", robinsPassword()); got.Status != http.StatusNoContent {
+			if got := sendClientRequest(v.Env, mill, "DELETE", path, "", robinBasicAuth()); got.Status != http.StatusNoContent {
 				t.Fatalf("DELETE %s: %d", path, got.Status)
 			}
 		}
-		if len(traces()) == 0 {
+		if len(filesWithSecret()) == 0 {
 			t.Fatal("the search finds nothing to begin with")
 		}
 		time.Sleep(70 * time.Minute) // the first round; the next ones follow every eight hours
-		if files := traces(); len(files) > 0 {
+		if files := filesWithSecret(); len(files) > 0 {
 			t.Errorf("the file can be read in %q", files)
 		}
-		boxes[1].Holds("robin", "/before.txt", []byte("from before"))
+		boxes[1].MustHaveFile("robin", "/before.txt", []byte("from before"))
 	})
 }

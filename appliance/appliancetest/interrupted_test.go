@@ -20,24 +20,24 @@ import (
 // A box is off while its keeper signs a split elsewhere, so it only hears of the split afterwards.
 // It follows into the new circle all the same, also across a crash.
 func TestSplit_BoxThatMissedItFollows(t *testing.T) {
-	inVillage(t, []string{"anna", "bela", "cleo", "dora"}, func(v village, boxes []*appliancetest.Box) {
+	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		mill, oak := boxes[0], boxes[1]
 		oak.Crash()
 		time.Sleep(10 * time.Second)
 		for _, keeper := range []string{"anna", "bela"} {
-			v.logsIn(mill, keeper).signs("/circle/part", keeper, "box", "mill", "box", "oak", "anyway", "yes")
+			v.logIn(mill, keeper).postWithPassword("/circle/part", keeper, "box", "mill", "box", "oak", "anyway", "yes")
 		}
-		v.Until("mill is out", 2*time.Minute, mill.Circle().Out)
+		v.WaitUntil("mill is out", 2*time.Minute, mill.Circle().IsExcluded)
 		oak.Start()
-		v.Until("oak hears that it is out", 2*time.Minute, oak.Circle().Out)
-		v.logsIn(mill, "anna").signs("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).says("Bantams has begun")
+		v.WaitUntil("oak hears that it is out", 2*time.Minute, oak.Circle().IsExcluded)
+		v.logIn(mill, "anna").postWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).mustContain("Bantams has begun")
 		oak.Crash()
 		time.Sleep(10 * time.Second)
-		if !slices.ContainsFunc(faultsAt(v.t, mill), func(f status.Fault) bool { return strings.Contains(f.What, "Oak Lane has not followed") }) {
-			v.t.Errorf("the new circle is not told what it waits for: %+v", faultsAt(v.t, mill))
+		if !slices.ContainsFunc(reportedFaults(v.t, mill), func(f status.Fault) bool { return strings.Contains(f.Description, "Oak Lane has not followed") }) {
+			v.t.Errorf("the new circle is not told what it waits for: %+v", reportedFaults(v.t, mill))
 		}
 		oak.Start()
-		v.Until("oak follows", 2*time.Minute, func() bool { return len(oak.Log.Lines("moves to another circle")) > 0 })
+		v.WaitUntil("oak follows", 2*time.Minute, func() bool { return len(oak.Log.Lines("moves to another circle")) > 0 })
 		time.Sleep(time.Second)
 		oak.Stop()
 		oak.Start()
@@ -48,77 +48,77 @@ func TestSplit_BoxThatMissedItFollows(t *testing.T) {
 }
 
 func TestRetire_ResumesAfterACrash(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		c.hill.Write("carl", "/hen.txt", []byte("his"))
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		c.hill.MustWrite("carl", "/hen.txt", []byte("his"))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		if err := c.hill.Circle().Retire(ctx, func(circle.Leaving) { cancel() }); !errors.Is(err, context.Canceled) {
+		if err := c.hill.Circle().Retire(ctx, func(circle.RetireProgress) { cancel() }); !errors.Is(err, context.Canceled) {
 			t.Fatalf("the retirement was not interrupted: %v", err)
 		}
 		hill := c.hill.ID()
 		c.hill.Crash()
 		c.hill.Start()
-		c.Until("hill has left", 5*time.Minute, func() bool { return c.hill.Circle().Left() && !member(t, c.oak, hill) })
-		c.oak.Holds("carl", "/hen.txt", []byte("his"))
+		c.WaitUntil("hill has left", 5*time.Minute, func() bool { return c.hill.Circle().HasRetired() && !isActiveMember(t, c.oak, hill) })
+		c.oak.MustHaveFile("carl", "/hen.txt", []byte("his"))
 	})
 }
 
 // The box that hands a circle over burns before the other circle has the records. The others open
 // their records again by themselves, and say why.
-func TestMerge_IsCalledOffWhenTheApplicantBurns(t *testing.T) {
-	inTwoCircles(t, func(t *testing.T, w *appliancetest.World) {
-		oak := ownCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.Spot())
-		mill := ownCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.Spot())
-		hill, pond := w.Box("hill", "Hill Road", w.Net.Spot()), w.Box("pond", "Pond Way", w.Net.Spot())
+func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+		hill, pond := w.StartBox("hill", "Hill Road", w.Net.AddMachine()), w.StartBox("pond", "Pond Way", w.Net.AddMachine())
 		hill.Join(mill, "carl")
 		pond.Join(mill, "dora")
 		oak.Stop()
-		w.AwaitComplete(3, 3*time.Minute)
+		w.WaitForReplication(3, 3*time.Minute)
 		oak.Start()
-		proposes(w, mill, oak, oak.Invite(), "yes")
+		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		for _, keeper := range []string{"carl", "dora"} {
-			must(t, mill.Marriage().Agree(t.Context(), oak.Circle().Roster().Circle(), keeper, appliancetest.Password(keeper)))
+			must(t, mill.MergeCoordinator().Agree(t.Context(), oak.Circle().Roster().Circle(), keeper, appliancetest.PasswordFor(keeper)))
 		}
-		for mill.Marriage().Standing().Stage != circlemerge.Moving {
+		for mill.MergeCoordinator().Status().Stage != circlemerge.StageTransferring {
 			time.Sleep(5 * time.Millisecond)
 		}
-		mill.Burn()
-		w.Until("the merge is called off", 2*time.Minute, func() bool { return hill.Marriage().Standing().Stage == circlemerge.Off })
-		visits(w, hill, "carl").Opens("/circle/joining").Says("went offline, so the circles were not joined")
+		mill.Destroy()
+		w.WaitUntil("the merge is called off", 2*time.Minute, func() bool { return hill.MergeCoordinator().Status().Stage == circlemerge.StageCancelled })
+		newMergeSession(w, hill, "carl").GetPage("/circle/joining").MustContain("went offline, so the circles were not joined")
 		hill.AddAccount("late")
 	})
 }
 
 // Two keepers confirm in the same instant, at their own boxes.
 func TestPetition_SimultaneousSignaturesCount(t *testing.T) {
-	type signer func(ctx context.Context, at *appliancetest.Box) error
+	type signer func(ctx context.Context, box *appliancetest.Box) error
 	for name, sign := range map[string]signer{
-		"stolen": func(ctx context.Context, at *appliancetest.Box) error {
-			_, err := at.Circle().Stolen(ctx, "hill", "", at.Keeper, appliancetest.Password(at.Keeper))
+		"stolen": func(ctx context.Context, box *appliancetest.Box) error {
+			_, err := box.Circle().DeclareStolen(ctx, "hill", "", box.KeeperLogin, appliancetest.PasswordFor(box.KeeperLogin))
 			return err
 		},
-		"gone": func(ctx context.Context, at *appliancetest.Box) error {
-			_, err := at.Circle().Gone(ctx, "hill", at.Keeper, appliancetest.Password(at.Keeper))
+		"gone": func(ctx context.Context, box *appliancetest.Box) error {
+			_, err := box.Circle().DeclareLost(ctx, "hill", box.KeeperLogin, appliancetest.PasswordFor(box.KeeperLogin))
 			return err
 		},
-		"split": func(ctx context.Context, at *appliancetest.Box) error {
-			_, err := at.Partings().Sign(ctx, []string{"hill"}, at.Keeper, appliancetest.Password(at.Keeper))
+		"split": func(ctx context.Context, box *appliancetest.Box) error {
+			_, err := box.SplitManager().Sign(ctx, []string{"hill"}, box.KeeperLogin, appliancetest.PasswordFor(box.KeeperLogin))
 			return err
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inCircle(t, func(t *testing.T, c houses) {
+			withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 				var wg sync.WaitGroup
-				for _, at := range []*appliancetest.Box{c.oak, c.mill} {
+				for _, box := range []*appliancetest.Box{c.oak, c.mill} {
 					time.Sleep(2 * time.Millisecond) // so that the two bodies differ in their time
 					wg.Go(func() {
-						if err := sign(t.Context(), at); err != nil {
-							t.Errorf("at %s: %v", at.Name, err)
+						if err := sign(t.Context(), box); err != nil {
+							t.Errorf("at %s: %v", box.Name, err)
 						}
 					})
 				}
 				wg.Wait()
-				c.Until("hill is out", time.Minute, func() bool { return !member(t, c.oak, c.hill.ID()) })
+				c.WaitUntil("hill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, c.hill.ID()) })
 			})
 		})
 	}

@@ -17,47 +17,47 @@ import (
 // The inviter's box goes off in the moment in which the circle lets the joiner in:
 // neither has heard that it did. The joiner, who goes on asking, is welcomed as soon
 // as the inviter's box is back, with the ticket it has and without another yes.
-func TestTheInviterCrashesWhileLettingIn(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		late := c.Box("late", "Late House", c.Net.Spot())
-		a := late.Ask(c.mill.Invite(), "lena")
-		a.AwaitPending(c.mill)
-		desk, id := c.mill.Circle().Desk(), late.ID()
+func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		joiner := c.StartBox("late", "Late House", c.Net.AddMachine())
+		a := joiner.StartJoin(c.mill.CreateTicket(), "lena")
+		a.WaitUntilPending(c.mill)
+		inviter, id := c.mill.Circle().Inviter(), joiner.ID()
 		approved := make(chan error, 1)
-		asking, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		approveCtx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		go func() { approved <- desk.Approve(asking, id) }()
+		go func() { approved <- inviter.Approve(approveCtx, id) }()
 		time.Sleep(30 * time.Millisecond) // it is on its way to the leader
 		c.mill.Crash()
 		<-approved                   // whatever it says: nobody hears it
 		time.Sleep(15 * time.Minute) // the ticket is too old by then
-		if r := c.oak.Circle().Roster(); !r.Active(id) {
+		if r := c.oak.Circle().Roster(); !r.IsActive(id) {
 			t.Fatal("the circle did not let it in: this test has lost its point")
 		}
-		if late.About().Claimed {
+		if joiner.BoxInfo().Claimed {
 			t.Fatal("the joiner knows already: this test has lost its point")
 		}
 		c.mill.Start()
-		if err := a.Answer(); err != nil {
+		if err := a.WaitForResult(); err != nil {
 			t.Fatalf("not welcomed: %v", err)
 		}
-		c.Until("late knows its circle", time.Minute, func() bool { return late.About().Claimed })
-		late.Keeper = "lena"
-		c.AwaitComplete(3, 2*time.Minute)
-		late.Write("lena", "/hello.txt", []byte("hello"))
+		c.WaitUntil("late knows its circle", time.Minute, func() bool { return joiner.BoxInfo().Claimed })
+		joiner.KeeperLogin = "lena"
+		c.WaitForReplication(3, 2*time.Minute)
+		joiner.MustWrite("lena", "/hello.txt", []byte("hello"))
 	})
 }
 
 // Zoe, who has an account and no box, brings one to a house that has a box already:
 // under her account, by its password. The circle has a box more and no house more,
 // and no space counts the two as two houses.
-func TestASecondBoxInAHouse(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		c.oak.Write("zoe", "/before.txt", []byte("before"))
-		place := circle.Place{House: "mill lane", Box: "barn", SameHouse: true}
-		barn := c.Box(place.Box, "Mill Lane", c.millR.Spot())
-		barn.JoinAt(c.hill, place, "zoe")
-		c.AwaitComplete(3, 5*time.Minute)
+func TestJoin_SecondBoxInSameHouse(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		c.oak.MustWrite("zoe", "/before.txt", []byte("before"))
+		place := circle.BoxLocation{House: "mill lane", Box: "barn", ExistingHouse: true}
+		barn := c.StartBox(place.Box, "Mill Lane", c.millRouter.AddMachine())
+		barn.JoinAs(c.hill, place, "zoe")
+		c.WaitForReplication(3, 5*time.Minute)
 		r := c.oak.Circle().Roster()
 		zoe, err := c.oak.Circle().Account("zoe")
 		if err != nil {
@@ -69,12 +69,12 @@ func TestASecondBoxInAHouse(t *testing.T) {
 		if h := r.Houses(); len(h) != 3 || len(r.Members()) != 4 {
 			t.Errorf("%d houses with %d boxes, want 3 with 4", len(h), len(r.Members()))
 		}
-		if a := barn.Write("zoe", "/after.txt", []byte("after")); a.Kept < 2 || a.Kept > 3 {
-			t.Errorf("kept in %d houses of three", a.Kept)
+		if a := barn.MustWrite("zoe", "/after.txt", []byte("after")); a.Copies < 2 || a.Copies > 3 {
+			t.Errorf("kept in %d houses of three", a.Copies)
 		}
-		barn.Holds("zoe", "/before.txt", []byte("before"))
+		barn.MustHaveFile("zoe", "/before.txt", []byte("before"))
 		for _, b := range c.Boxes() {
-			for _, sh := range b.Status().Shards {
+			for _, sh := range b.NodeStatus().Shards {
 				voters := map[ident.HouseID]int{}
 				for _, m := range sh.Members {
 					if box, _ := r.Box(m.Box); m.Voter {

@@ -15,43 +15,43 @@ import (
 	"redhen/provision/statedir"
 )
 
-func TestALogoutApartReachesEveryBox(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
+func TestLogout_DuringPartitionReachesEveryBox(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		login := func() string {
-			token, _, err := c.oak.Accounts().Login(t.Context(), "zoe", appliancetest.Password("zoe"))
+			token, _, err := c.oak.Accounts().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
 			if err != nil {
 				t.Fatal(err)
 			}
 			return token
 		}
 		token, other := login(), login()
-		over := func(b *appliancetest.Box) func() bool {
+		isLoggedOut := func(b *appliancetest.Box) func() bool {
 			return func() bool {
-				_, stays := b.Accounts().Verify(other)
-				_, err := b.Accounts().Verify(token)
-				return stays == nil && errors.Is(err, account.ErrSession)
+				_, otherErr := b.Accounts().VerifySession(other)
+				_, err := b.Accounts().VerifySession(token)
+				return otherErr == nil && errors.Is(err, account.ErrInvalidSession)
 			}
 		}
 		c.mill.Stop()
 		c.hill.Stop()
 		time.Sleep(20 * time.Second)
-		if everywhere := c.oak.Accounts().Logout(t.Context(), token); everywhere || !over(c.oak)() {
-			t.Fatalf("not over here, or said to be everywhere: %v", everywhere)
+		if replicated := c.oak.Accounts().Logout(t.Context(), token); replicated || !isLoggedOut(c.oak)() {
+			t.Fatalf("not over here, or said to be everywhere: %v", replicated)
 		}
 		c.oak.Crash()
 		c.oak.Start()
-		c.Until("it is over after a power cut", time.Second, over(c.oak))
+		c.WaitUntil("it is over after a power cut", time.Second, isLoggedOut(c.oak))
 		c.mill.Start()
 		c.hill.Start()
 		for _, b := range c.Boxes() {
-			c.Until("it is over at "+b.Name, 2*time.Minute, over(b))
+			c.WaitUntil("it is over at "+b.Name, 2*time.Minute, isLoggedOut(b))
 		}
 		c.oak.Stop()
-		file := filepath.Join(c.oak.Dir, statedir.Logouts)
-		if err := atomicfile.Drop(file); err != nil {
+		file := filepath.Join(c.oak.StateDir, statedir.RevokedSessionsFile)
+		if err := atomicfile.RemoveWithBackup(file); err != nil {
 			t.Fatal(err)
 		}
 		c.oak.Start()
-		c.Until("the file is back", time.Minute, func() bool { _, err := os.Stat(file); return err == nil && over(c.oak)() })
+		c.WaitUntil("the file is back", time.Minute, func() bool { _, err := os.Stat(file); return err == nil && isLoggedOut(c.oak)() })
 	})
 }

@@ -16,144 +16,144 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func retire(t *testing.T, b *appliancetest.Box) error {
+func retireBox(t *testing.T, b *appliancetest.Box) error {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	return b.Circle().Retire(ctx, func(circle.Leaving) {})
+	return b.Circle().Retire(ctx, func(circle.RetireProgress) {})
 }
 
-// member reports whether a box is in the circle, as another one knows it.
-func member(t *testing.T, at *appliancetest.Box, id ident.BoxID) (is bool) {
-	err := at.Node().Directory(func(v circlestate.View) error {
-		is = v.Roster().Active(id)
+// isActiveMember reports whether a box is in the circle, as another one knows it.
+func isActiveMember(t *testing.T, observer *appliancetest.Box, id ident.BoxID) (active bool) {
+	err := observer.Node().ViewCircleState(func(v circlestate.View) error {
+		active = v.Roster().IsActive(id)
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return is
+	return active
 }
 
 // A box retires: everything it had is at the others, which go on without it; then a
 // second one does, and the last one stays. Nothing that was written is lost.
-func TestBoxesRetire(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		files := map[string][]byte{"/small.txt": []byte("small"), "/large.bin": random(3, 5<<20)}
+func TestRetire_HandsOverAllData(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		files := map[string][]byte{"/small.txt": []byte("small"), "/large.bin": randomBytes(3, 5<<20)}
 		for path, body := range files {
-			c.hill.Write("carl", path, body)
-			c.mill.Write("zoe", path, body)
+			c.hill.MustWrite("carl", path, body)
+			c.mill.MustWrite("zoe", path, body)
 		}
 		hill, mill := c.hill.ID(), c.mill.ID()
-		if err := retire(t, c.hill); err != nil {
+		if err := retireBox(t, c.hill); err != nil {
 			t.Fatal(err)
 		}
-		c.hill.Burn() // it may be switched off as soon as it says that it has left
-		c.Until("hill is out", time.Minute, func() bool { return !member(t, c.oak, hill) && !member(t, c.mill, hill) })
+		c.hill.Destroy() // it may be switched off as soon as it says that it has left
+		c.WaitUntil("hill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, hill) && !isActiveMember(t, c.mill, hill) })
 		for path, body := range files {
-			c.oak.Holds("carl", path, body)
-			c.mill.Holds("carl", path, body)
+			c.oak.MustHaveFile("carl", path, body)
+			c.mill.MustHaveFile("carl", path, body)
 		}
-		c.Until("the others decide together", 5*time.Minute, func() bool {
-			return c.mill.Write("zoe", "/with two houses.txt", []byte("two")).Kept == 2
+		c.WaitUntil("the others decide together", 5*time.Minute, func() bool {
+			return c.mill.MustWrite("zoe", "/with two houses.txt", []byte("two")).Copies == 2
 		})
-		if err := retire(t, c.mill); err != nil {
+		if err := retireBox(t, c.mill); err != nil {
 			t.Fatal(err)
 		}
-		c.mill.Burn()
-		c.Until("mill is out", time.Minute, func() bool { return !member(t, c.oak, mill) })
+		c.mill.Destroy()
+		c.WaitUntil("mill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, mill) })
 		for path, body := range files {
-			c.oak.Holds("zoe", path, body)
+			c.oak.MustHaveFile("zoe", path, body)
 		}
-		c.Until("oak decides alone", time.Minute, func() bool {
+		c.WaitUntil("oak decides alone", time.Minute, func() bool {
 			a, err := c.oak.TryWrite(t.Context(), "zoe", "/alone.txt", []byte("alone"))
-			return err == nil && a.Kept == 1
+			return err == nil && a.Copies == 1
 		})
-		if err := retire(t, c.oak); !errors.Is(err, roster.ErrLast) {
+		if err := retireBox(t, c.oak); !errors.Is(err, roster.ErrLastBox) {
 			t.Errorf("the last box retires: %v", err)
 		}
 	})
 }
 
 // A box that alone has something does not retire, and stays what it was.
-func TestABoxThatAloneHasSomethingStays(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
+func TestRetire_RefusedWithUnreplicatedWrite(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		hill := c.hill.ID()
-		c.hill.Spot.Cut(true)
+		c.hill.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
-		if a := c.hill.Write("carl", "/only here.txt", []byte("only here")); a.Kept != 1 {
-			t.Errorf("kept in %d houses", a.Kept)
+		if a := c.hill.MustWrite("carl", "/only here.txt", []byte("only here")); a.Copies != 1 {
+			t.Errorf("kept in %d houses", a.Copies)
 		}
-		if err := retire(t, c.hill); !errors.Is(err, circle.ErrHoldsAlone) {
+		if err := retireBox(t, c.hill); !errors.Is(err, circle.ErrUnreplicatedChanges) {
 			t.Errorf("it retires: %v", err)
 		}
-		c.hill.Spot.Cut(false)
-		c.oak.Shows("carl", "/only here.txt", []byte("only here"), 2*time.Minute)
-		if !member(t, c.oak, hill) {
+		c.hill.Machine.SetUnplugged(false)
+		c.oak.WaitForFile("carl", "/only here.txt", []byte("only here"), 2*time.Minute)
+		if !isActiveMember(t, c.oak, hill) {
 			t.Error("it is out all the same")
 		}
-		c.AwaitComplete(3, 5*time.Minute)
+		c.WaitForReplication(3, 5*time.Minute)
 	})
 }
 
 // The other of two houses goes dark while a box leaves it: the vote cannot move. The box stays as long as
 // it is needed, whoever waits for it gives up, and all goes on as before; asked again, it leaves when the house is back.
-func TestABoxThatIsNeededStays(t *testing.T) {
-	inTwo(t, func(t *testing.T, c *appliancetest.World) {
+func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
+	withTwoHouses(t, func(t *testing.T, c *appliancetest.Env) {
 		oak, mill := c.Boxes()[0], c.Boxes()[1]
-		mill.Write("zoe", "/before.txt", []byte("before"))
-		dark := false
+		mill.MustWrite("zoe", "/before.txt", []byte("before"))
+		disconnected := false
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 		defer cancel()
-		var last circle.Leaving
-		err := mill.Circle().Retire(ctx, func(l circle.Leaving) {
-			if last = l; !dark {
-				oak.Spot.Cut(true)
-				dark = true
+		var last circle.RetireProgress
+		err := mill.Circle().Retire(ctx, func(l circle.RetireProgress) {
+			if last = l; !disconnected {
+				oak.Machine.SetUnplugged(true)
+				disconnected = true
 			}
 		})
-		if !dark || !errors.Is(err, context.DeadlineExceeded) || !last.Needed || !member(t, mill, mill.ID()) {
+		if !disconnected || !errors.Is(err, context.DeadlineExceeded) || !last.StillVoter || !isActiveMember(t, mill, mill.ID()) {
 			t.Fatalf("mill leaves while oak is dark: %+v, %v", last, err)
 		}
-		mill.Holds("zoe", "/before.txt", []byte("before"))
-		if a := mill.Write("zoe", "/alone.txt", []byte("alone")); a.Kept != 1 {
-			t.Errorf("kept in %d houses", a.Kept)
+		mill.MustHaveFile("zoe", "/before.txt", []byte("before"))
+		if a := mill.MustWrite("zoe", "/alone.txt", []byte("alone")); a.Copies != 1 {
+			t.Errorf("kept in %d houses", a.Copies)
 		}
-		if err := mill.Circle().StayAfterAll(t.Context()); !errors.Is(err, raftnode.ErrApart) {
+		if err := mill.Circle().CancelRetire(t.Context()); !errors.Is(err, raftnode.ErrPartitioned) {
 			t.Errorf("stays after all, says one house of two: %v", err)
 		}
 
-		oak.Spot.Cut(false)
-		c.Until("they decide together", 5*time.Minute, func() bool { return mill.Circle().StayAfterAll(t.Context()) == nil })
-		c.AwaitComplete(2, 5*time.Minute)
-		oak.Holds("zoe", "/alone.txt", []byte("alone"))
-		if err := retire(t, mill); err != nil {
+		oak.Machine.SetUnplugged(false)
+		c.WaitUntil("they decide together", 5*time.Minute, func() bool { return mill.Circle().CancelRetire(t.Context()) == nil })
+		c.WaitForReplication(2, 5*time.Minute)
+		oak.MustHaveFile("zoe", "/alone.txt", []byte("alone"))
+		if err := retireBox(t, mill); err != nil {
 			t.Fatal(err)
 		}
-		mill.Burn()
-		oak.Holds("zoe", "/alone.txt", []byte("alone"))
-		if a := oak.Write("zoe", "/after.txt", []byte("after")); a.Kept != 1 {
-			t.Errorf("kept in %d houses", a.Kept)
+		mill.Destroy()
+		oak.MustHaveFile("zoe", "/alone.txt", []byte("alone"))
+		if a := oak.MustWrite("zoe", "/after.txt", []byte("after")); a.Copies != 1 {
+			t.Errorf("kept in %d houses", a.Copies)
 		}
 	})
 }
 
 // A box that has the only copy of a space hands that on, though no other voter is there to lead.
-func TestABoxWithAnOnlyCopyRetires(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		c.hill.Write("carl", "/only.txt", []byte("only"))
+func TestRetire_HandsOverOnlyCopy(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		c.hill.MustWrite("carl", "/only.txt", []byte("only"))
 		carl, err := c.hill.Circle().Account("carl")
-		if err = errors.Join(err, c.hill.Circle().SetCopies(t.Context(), "carl", 1)); err != nil {
+		if err = errors.Join(err, c.hill.Circle().SetWantedCopies(t.Context(), "carl", 1)); err != nil {
 			t.Fatal(err)
 		}
-		lacks := func(b *appliancetest.Box) bool {
+		hasNoReplica := func(b *appliancetest.Box) bool {
 			_, _, err := b.Node().StateHash(carl.Space)
-			return errors.Is(err, raftnode.ErrNoSpace)
+			return errors.Is(err, raftnode.ErrSpaceNotFound)
 		}
-		c.Until("hill has the only copy", 5*time.Minute, func() bool { return lacks(c.oak) && lacks(c.mill) })
-		if err := retire(t, c.hill); err != nil {
+		c.WaitUntil("hill has the only copy", 5*time.Minute, func() bool { return hasNoReplica(c.oak) && hasNoReplica(c.mill) })
+		if err := retireBox(t, c.hill); err != nil {
 			t.Fatal(err)
 		}
-		c.hill.Burn()
-		c.oak.Holds("carl", "/only.txt", []byte("only"))
+		c.hill.Destroy()
+		c.oak.MustHaveFile("carl", "/only.txt", []byte("only"))
 	})
 }

@@ -24,10 +24,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// keyOf reads the key on the disk of a box, as a thief does.
-func keyOf(t *testing.T, b *appliancetest.Box) ident.Key {
+// readBoxKey reads the key on the disk of a box, as a thief does.
+func readBoxKey(t *testing.T, b *appliancetest.Box) ident.Key {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(b.Dir, "box.key"))
+	raw, err := os.ReadFile(filepath.Join(b.StateDir, "box.key"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,20 +46,20 @@ func keyOf(t *testing.T, b *appliancetest.Box) ident.Key {
 	return key
 }
 
-// vaultOf opens the secrets of the circle as a box does.
-func vaultOf(t *testing.T, b *appliancetest.Box) *vault.Vault {
+// openVault opens the secrets of the circle as a box does.
+func openVault(t *testing.T, b *appliancetest.Box) *vault.Vault {
 	t.Helper()
-	v, err := vault.New(vault.Config{Key: keyOf(t, b), Node: b.Node()})
+	v, err := vault.New(vault.Config{Key: readBoxKey(t, b), Node: b.Node()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return v
 }
 
-// keysOfSecrets names the keys with which secrets are sealed, as a box knows them.
-func keysOfSecrets(t *testing.T, b *appliancetest.Box) (names []string) {
+// keyRingNames names the keys with which secrets are sealed, as a box knows them.
+func keyRingNames(t *testing.T, b *appliancetest.Box) (names []string) {
 	t.Helper()
-	err := b.Node().Directory(func(v circlestate.View) error {
+	err := b.Node().ViewCircleState(func(v circlestate.View) error {
 		names = v.SealedNames("ring/secret")
 		return nil
 	})
@@ -72,54 +72,54 @@ func keysOfSecrets(t *testing.T, b *appliancetest.Box) (names []string) {
 // A box is stolen, and two keepers of others say so while it is in reach. From then on no
 // house speaks to it, the sessions that it gave are over elsewhere, the secrets that it knew
 // are changed, and it neither comes home nor lets anybody in.
-func TestABoxIsStolen(t *testing.T) {
-	inCircle(t, func(t *testing.T, c houses) {
-		token, _, err := c.hill.Accounts().Login(t.Context(), "zoe", appliancetest.Password("zoe"))
+func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		token, _, err := c.hill.Accounts().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.oak.Accounts().Verify(token); err != nil {
+		if _, err := c.oak.Accounts().VerifySession(token); err != nil {
 			t.Fatalf("before the theft: %v", err)
 		}
-		if err := vaultOf(t, c.oak).Put(t.Context(), "test/token", []byte("hush")); err != nil {
+		if err := openVault(t, c.oak).Put(t.Context(), "test/token", []byte("hush")); err != nil {
 			t.Fatal(err)
 		}
-		opens := func(b *appliancetest.Box, name string) bool {
-			_, err := vaultOf(t, b).Get(name)
+		canDecrypt := func(b *appliancetest.Box, name string) bool {
+			_, err := openVault(t, b).Get(name)
 			return err == nil
 		}
-		c.Until("all know the secret", 5*time.Minute, func() bool {
-			return opens(c.oak, "test/token") && opens(c.mill, "test/token") && opens(c.hill, "test/token")
+		c.WaitUntil("all know the secret", 5*time.Minute, func() bool {
+			return canDecrypt(c.oak, "test/token") && canDecrypt(c.mill, "test/token") && canDecrypt(c.hill, "test/token")
 		})
-		first := keysOfSecrets(t, c.oak)
+		initialRings := keyRingNames(t, c.oak)
 
 		hill := c.hill.ID()
 		for i, keeper := range []string{"ada", "bert"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			more, err := c.mill.Circle().Stolen(ctx, "hill", "", keeper, appliancetest.Password(keeper))
+			signaturesNeeded, err := c.mill.Circle().DeclareStolen(ctx, "hill", "", keeper, appliancetest.PasswordFor(keeper))
 			cancel()
-			if err != nil || more != 1-i {
-				t.Fatalf("%s says that hill is stolen: %d more needed, %v", keeper, more, err)
+			if err != nil || signaturesNeeded != 1-i {
+				t.Fatalf("%s says that hill is stolen: %d more needed, %v", keeper, signaturesNeeded, err)
 			}
 		}
 		for _, b := range []*appliancetest.Box{c.oak, c.mill} {
-			c.Until(b.Name+" shuts it out", 5*time.Minute, func() bool { return !member(t, b, hill) })
-			if _, err := b.Accounts().Verify(token); !errors.Is(err, account.ErrSession) {
+			c.WaitUntil(b.Name+" shuts it out", 5*time.Minute, func() bool { return !isActiveMember(t, b, hill) })
+			if _, err := b.Accounts().VerifySession(token); !errors.Is(err, account.ErrInvalidSession) {
 				t.Errorf("%s takes a session of it: %v", b.Name, err)
 			}
-			c.Until(b.Name+" has no link to it", 5*time.Minute, func() bool {
+			c.WaitUntil(b.Name+" has no link to it", 5*time.Minute, func() bool {
 				return !slices.ContainsFunc(b.Host().Links(), func(l p2p.Link) bool { return l.Box == hill })
 			})
-			c.Until("the secrets are changed at "+b.Name, 10*time.Minute, func() bool {
-				now := keysOfSecrets(t, b)
-				return len(now) == 1 && !slices.Equal(now, first) && opens(b, "test/token")
+			c.WaitUntil("the secrets are changed at "+b.Name, 10*time.Minute, func() bool {
+				now := keyRingNames(t, b)
+				return len(now) == 1 && !slices.Equal(now, initialRings) && canDecrypt(b, "test/token")
 			})
 		}
-		if len(told(t, c.oak, "box-stolen")) != 1 {
+		if len(eventsOfKind(t, c.oak, "box-stolen")) != 1 {
 			t.Error("the diary does not tell of it once")
 		}
 
-		if err := vaultOf(t, c.oak).Put(t.Context(), "test/next", []byte("hush")); err != nil {
+		if err := openVault(t, c.oak).Put(t.Context(), "test/next", []byte("hush")); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -128,43 +128,43 @@ func TestABoxIsStolen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.hill.Circle().AddAccount(ctx, carl.ID, appliancetest.PersonOf("eve")); err == nil {
+		if _, err := c.hill.Circle().AddAccount(ctx, carl.ID, appliancetest.UserFor("eve")); err == nil {
 			t.Error("it still decides something")
 		}
 		// Meanwhile it looked for its way home, all the time.
-		if member(t, c.oak, hill) {
+		if isActiveMember(t, c.oak, hill) {
 			t.Error("it is back")
 		}
 		if _, err := c.oak.Circle().Account("eve"); err == nil {
 			t.Error("it let somebody in")
 		}
-		c.Until("mill opens what was sealed since", time.Minute, func() bool { return opens(c.mill, "test/next") })
-		if opens(c.hill, "test/next") {
+		c.WaitUntil("mill opens what was sealed since", time.Minute, func() bool { return canDecrypt(c.mill, "test/next") })
+		if canDecrypt(c.hill, "test/next") {
 			t.Error("it opens that, too")
 		}
-		key := keyOf(t, c.hill)
+		key := readBoxKey(t, c.hill)
 		c.hill.Stop()
-		thief(t, c, key)
+		checkStolenKeyIsRefused(t, c, key)
 	})
 }
 
-// thief tries every protocol with the key of the stolen box while the door is open.
-func thief(t *testing.T, c houses, key ident.Key) {
+// checkStolenKeyIsRefused tries every protocol with the key of the stolen box while the door is open.
+func checkStolenKeyIsRefused(t *testing.T, c threeHouseEnv, key ident.Key) {
 	t.Helper()
-	st := p2ptest.Start(t, c.Net.Spot(), p2p.Config{Key: key})
-	defer st.Stop()
-	c.oak.Invite()
+	peer := p2ptest.StartBox(t, c.Net.AddMachine(), p2p.Config{Key: key})
+	defer peer.Stop()
+	c.oak.CreateTicket()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	if err := st.Connect(ctx, p2p.Target{Box: c.oak.ID(), Addrs: c.oak.Host().Addrs()}); err != nil {
+	if err := peer.ConnectPartner(ctx, p2p.PairingTarget{Box: c.oak.ID(), Addrs: c.oak.Host().Addrs()}); err != nil {
 		t.Fatalf("the door is not open: %v", err)
 	}
-	for _, protocol := range ours() {
-		if got, err := ask(ctx, st, c.oak.ID(), protocol); err == nil || len(got) > 0 {
+	for _, protocol := range memberOnlyProtocols() {
+		if got, err := probeProtocol(ctx, peer, c.oak.ID(), protocol); err == nil || len(got) > 0 {
 			t.Errorf("%s answers a thief: %x, %v", protocol, got, err)
 		}
 	}
-	if got, err := ask(ctx, st, c.oak.ID(), pair.Protocol); len(got) > 32 {
+	if got, err := probeProtocol(ctx, peer, c.oak.ID(), pair.Protocol); len(got) > 32 {
 		t.Errorf("pairing tells a thief %x, %v", got, err)
 	}
 }

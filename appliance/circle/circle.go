@@ -33,26 +33,26 @@ var (
 	ErrNotKeeper = errors.New("that account keeps no box of this circle")
 	ErrOwnHouse  = errors.New("that is the house of this box")
 
-	// ErrNeedsHouse says that too few houses are in reach to decide anything: nothing was asked.
-	ErrNeedsHouse = errors.New("needs one more house")
+	// ErrNoQuorum says that too few houses are in reach to decide anything: nothing was asked.
+	ErrNoQuorum = errors.New("needs one more house")
 )
 
 // RefusedError is a decision that the circle did not take; Code says why.
-type RefusedError struct{ Code circlestate.Code }
+type RefusedError struct{ Code circlestate.ResultCode }
 
 // Error names the code.
 func (e *RefusedError) Error() string { return "the circle refused: " + string(e.Code) }
 
 // Node is what circle needs of the box's node; *raftnode.Node is one.
 type Node interface {
-	Directory(fn func(circlestate.View) error) error
-	Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
-	Found(ctx context.Context, f circlestate.Found) error
+	ViewCircleState(fn func(circlestate.View) error) error
+	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
+	Bootstrap(ctx context.Context, f circlestate.CreateCircle) error
 	Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error
-	First(space ident.ShardID, owner ident.AccountID, copies int) ([]Replica, error)
-	News() <-chan struct{}
+	InitialReplicas(space ident.ShardID, owner ident.AccountID, copies int) ([]Replica, error)
+	CircleChanged() <-chan struct{}
 	TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error
-	Apart() bool
+	Partitioned() bool
 	Barrier(ctx context.Context) error
 }
 
@@ -64,33 +64,33 @@ type Config struct {
 	Dir      string // where tickets are kept
 	Node     Node
 	Host     Host
-	Accounts *account.Accounts
+	Accounts *account.Authenticator
 	Hasher   *account.Hasher
 	Program  Program
 	Logger   *slog.Logger
 	Status   func(context.Context) (raftnode.Status, error) // what this box knows of itself
 	Now      func() time.Time                               // the date, as other boxes share it; nil: time.Now
 
-	Belonged bool         // the box's disk says that it was in a circle
-	Last     []p2p.Member // whom to ask for the directory where the members of last time are not known
+	WasMember       bool         // the box's disk says that it was in a circle
+	FallbackMembers []p2p.Member // whom to ask for the directory where the members of last time are not known
 }
 
 // Circle takes people's decisions. It is safe for concurrent use.
 type Circle struct {
-	cfg  Config
-	log  *slog.Logger
-	desk *pair.Desk
-	told [32]byte // head of the roster that was remembered last; FollowMembers alone
+	cfg             Config
+	log             *slog.Logger
+	inviter         *pair.Inviter
+	savedRosterHead [32]byte // head of the roster that was remembered last; FollowMembers alone
 
-	settling sync.Mutex // one at a time changes the settings of this box
-	entering sync.Mutex // one at a time begins a circle or enters one
-	peeking  peeking
-	ahead    atomic.Pointer[roster.State] // told by others, and on its way to the directory here; nil: none
-	nudge    chan struct{}                // capacity 1: ahead changed
-	entered  atomic.Bool                  // this box was let in, though its directory may not be here yet
-	belonged atomic.Bool                  // this box was in a circle, whatever its directory says now
-	left     atomic.Bool                  // this box has left, though its directory may not say so yet
-	retiring atomic.Bool                  // Retire was called since the start
+	settingsMu           sync.Mutex // one at a time changes the settings of this box
+	joinMu               sync.Mutex // one at a time begins a circle or enters one
+	previewLock          previewLock
+	pendingRoster        atomic.Pointer[roster.State] // told by others, and on its way to the directory here; nil: none
+	pendingRosterChanged chan struct{}                // capacity 1: ahead changed
+	admitted             atomic.Bool                  // this box was let in, though its directory may not be here yet
+	wasMember            atomic.Bool                  // this box was in a circle, whatever its directory says now
+	retired              atomic.Bool                  // this box has left, though its directory may not say so yet
+	retireCalled         atomic.Bool                  // Retire was called since the start
 }
 
 // New returns a Circle over a node and a host that are about to run.
@@ -98,78 +98,78 @@ func New(cfg Config) (*Circle, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	c := &Circle{cfg: cfg, log: cfg.Logger, nudge: make(chan struct{}, 1)}
-	c.belonged.Store(cfg.Belonged)
-	return c, c.openDesk()
+	c := &Circle{cfg: cfg, log: cfg.Logger, pendingRosterChanged: make(chan struct{}, 1)}
+	c.wasMember.Store(cfg.WasMember)
+	return c, c.openInviter()
 }
 
-// Person is somebody who gets an account.
-type Person struct {
-	Login    string // see account.CheckName
+// UserDetails is somebody who gets an account.
+type UserDetails struct {
+	Login    string // see account.CheckLoginName
 	FullName string
 	Password string
-	// MadeUp says that they chose no Login: it was made of their name, by which they may
+	// LoginGenerated says that they chose no Login: it was made of their name, by which they may
 	// have an account already.
-	MadeUp bool
+	LoginGenerated bool
 }
 
-// Place says what a box is called and where it stands.
-type Place struct {
+// BoxLocation says what a box is called and where it stands.
+type BoxLocation struct {
 	House string // a new house's name, or an existing one's
 	Box   string
-	// SameHouse says that House names a house of the circle, in which the box stands too.
-	SameHouse bool
+	// ExistingHouse says that House names a house of the circle, in which the box stands too.
+	ExistingHouse bool
 }
 
-// clean returns the place with names as the roster takes them.
-func (p Place) clean() Place {
-	p.House, p.Box = roster.CleanName(p.House), roster.CleanName(p.Box)
+// normalized returns the place with names as the roster takes them.
+func (p BoxLocation) normalized() BoxLocation {
+	p.House, p.Box = roster.NormalizeName(p.House), roster.NormalizeName(p.Box)
 	return p
 }
 
-// Found begins a circle of this one box.
-func (c *Circle) Found(ctx context.Context, name string, place Place, keeper Person) error {
-	c.entering.Lock()
-	defer c.entering.Unlock()
-	if letIn, _ := Remembered(c.cfg.Dir); c.taken() || len(letIn) > 0 { // a damaged list is none
+// Create begins a circle of this one box.
+func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, keeper UserDetails) error {
+	c.joinMu.Lock()
+	defer c.joinMu.Unlock()
+	if savedMembers, _ := LoadSavedMembers(c.cfg.Dir); c.hasEverJoined() || len(savedMembers) > 0 { // a damaged list is none
 		return ErrInCircle
 	}
-	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.CleanName(keeper.Login), keeper.FullName, keeper.Password)
+	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(keeper.Login), keeper.FullName, keeper.Password)
 	if err != nil {
 		return err
 	}
-	name, place = roster.CleanName(name), place.clean()
+	name, place = roster.NormalizeName(name), place.normalized()
 	now := c.cfg.Now().UnixMilli()
 	acc.Created, acc.Space = now, ident.NewShardID()
-	change := roster.NewFound(roster.FoundBody{
+	change := roster.NewCreateCircle(roster.CreateCircleBody{
 		CircleName: name, Box: c.cfg.Key.BoxID(), BoxName: place.Box,
 		House: ident.NewHouseID(), HouseName: place.House,
 		Keeper: acc.ID, KeeperKey: acc.KeeperKey, Time: now, Nonce: roster.NewNonce(),
 	}, c.cfg.Key)
-	if err := roster.Check(change); err != nil {
+	if err := roster.Validate(change); err != nil {
 		return err // before anything is kept
 	}
 	space := circlestate.Space{ID: acc.Space, Name: acc.Name, Owner: acc.ID, Created: now}
-	if err := c.cfg.Node.Found(ctx, circlestate.Found{Change: change, Account: acc, Space: &space}); err != nil {
+	if err := c.cfg.Node.Bootstrap(ctx, circlestate.CreateCircle{Change: change, Account: acc, Space: &space}); err != nil {
 		return err
 	}
 	c.log.Info("circle founded", "box", c.cfg.Key.BoxID().Short())
 	return nil
 }
 
-// Lacks reports whether this box is in a circle whose records it cannot read.
-func (c *Circle) Lacks() bool { return c.belonged.Load() && !c.Claimed() }
+// IsStateMissing reports whether this box is in a circle whose records it cannot read.
+func (c *Circle) IsStateMissing() bool { return c.wasMember.Load() && !c.IsClaimed() }
 
-// taken reports whether this box may neither begin a circle nor enter one.
-func (c *Circle) taken() bool {
+// hasEverJoined reports whether this box may neither begin a circle nor enter one.
+func (c *Circle) hasEverJoined() bool {
 	// mutant: let a box without records be claimed
-	return c.belonged.Load() || c.entered.Load() || c.Claimed()
+	return c.wasMember.Load() || c.admitted.Load() || c.IsClaimed()
 }
 
-// Claimed reports whether the records here say that this box is in a circle. Where they do not, it may
+// IsClaimed reports whether the records here say that this box is in a circle. Where they do not, it may
 // still be no new one: see Lacks.
-func (c *Circle) Claimed() bool {
-	return c.cfg.Node.Directory(func(v circlestate.View) error {
+func (c *Circle) IsClaimed() bool {
+	return c.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return ErrNoCircle
 		}
@@ -177,31 +177,31 @@ func (c *Circle) Claimed() bool {
 	}) == nil
 }
 
-// decideFor is how long somebody waits for enough houses, and then for what they decide.
-const decideFor = 10 * time.Second
+// commitTimeout is how long somebody waits for enough houses, and then for what they decide.
+const commitTimeout = 10 * time.Second
 
-// command has the circle decide what somebody waits for, and turns a refusal into an error.
-func (c *Circle) command(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
-	if err := c.together(ctx); err != nil {
+// propose has the circle decide what somebody waits for, and turns a refusal into an error.
+func (c *Circle) propose(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
+	if err := c.waitForQuorum(ctx); err != nil {
 		return circlestate.Outcome{}, err
 	}
-	ctx, end := context.WithTimeout(ctx, decideFor)
-	defer end()
-	return c.decide(ctx, cmd)
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	return c.proposeNow(ctx, cmd)
 }
 
-// together waits until enough houses are in reach; an election ends by itself. Who gets
-// ErrNeedsHouse asks for nothing, so that nothing comes to pass later.
-func (c *Circle) together(ctx context.Context) error {
-	if c.Out() {
-		return ErrOut
+// waitForQuorum waits until enough houses are in reach; an election ends by itself. Who gets
+// ErrNoQuorum asks for nothing, so that nothing comes to pass later.
+func (c *Circle) waitForQuorum(ctx context.Context) error {
+	if c.IsExcluded() {
+		return ErrExcluded
 	}
-	for end := time.Now().Add(decideFor); c.cfg.Node.Apart(); {
-		if time.Now().After(end) {
-			return ErrNeedsHouse
+	for deadline := time.Now().Add(commitTimeout); c.cfg.Node.Partitioned(); {
+		if time.Now().After(deadline) {
+			return ErrNoQuorum
 		}
 		select {
-		case <-time.After(decideFor / 50):
+		case <-time.After(commitTimeout / 50):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -209,18 +209,18 @@ func (c *Circle) together(ctx context.Context) error {
 	return nil
 }
 
-// decide is command for as long as ctx allows.
-func (c *Circle) decide(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
-	out, err := c.cfg.Node.Command(ctx, cmd)
-	if err == nil && out.Code != circlestate.Done && out.Code != circlestate.Waiting {
+// proposeNow is command for as long as ctx allows.
+func (c *Circle) proposeNow(ctx context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
+	out, err := c.cfg.Node.ProposeCommand(ctx, cmd)
+	if err == nil && out.Code != circlestate.Done && out.Code != circlestate.PetitionPending {
 		err = &RefusedError{out.Code}
 	}
 	return out, err
 }
 
-// look reads the directory.
-func (c *Circle) look(fn func(circlestate.View) error) error {
-	err := c.cfg.Node.Directory(func(v circlestate.View) error {
+// readState reads the directory.
+func (c *Circle) readState(fn func(circlestate.View) error) error {
+	err := c.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return ErrNoCircle
 		}
@@ -232,10 +232,10 @@ func (c *Circle) look(fn func(circlestate.View) error) error {
 	return err
 }
 
-// Box finds an active or former box by its name, its ID, or the name of its house
+// FindBox finds an active or former box by its name, its ID, or the name of its house
 // when that has only one.
-func (c *Circle) Box(name string) (found roster.Box, err error) {
-	err = c.look(func(v circlestate.View) error {
+func (c *Circle) FindBox(name string) (found roster.Box, err error) {
+	err = c.readState(func(v circlestate.View) error {
 		found, err = findBox(v.Roster(), name)
 		return err
 	})
@@ -248,7 +248,7 @@ func findBox(r *roster.State, name string) (roster.Box, error) {
 		if b.Name != name && string(b.ID) != name {
 			continue
 		}
-		if r.Active(b.ID) {
+		if r.IsActive(b.ID) {
 			return b, nil
 		}
 		former = &b
@@ -262,18 +262,18 @@ func findBox(r *roster.State, name string) (roster.Box, error) {
 			return b, nil
 		}
 	}
-	if b, ok := alikeBox(r, name); ok {
+	if b, ok := findBoxBySimilarName(r, name); ok {
 		return b, nil
 	}
 	return roster.Box{}, fmt.Errorf("%w: %q", ErrNoBox, name)
 }
 
-// alikeBox finds the one box whose name, or whose house's, is typed in another way.
-func alikeBox(r *roster.State, name string) (found roster.Box, ok bool) {
+// findBoxBySimilarName finds the one box whose name, or whose house's, is typed in another way.
+func findBoxBySimilarName(r *roster.State, name string) (found roster.Box, ok bool) {
 	n := 0
 	for _, b := range r.Members() {
 		h, _ := r.House(b.House)
-		if translit.Same(name, b.Name) || len(h.Boxes) == 1 && translit.Same(name, h.Name) {
+		if translit.NamesMatch(name, b.Name) || len(h.Boxes) == 1 && translit.NamesMatch(name, h.Name) {
 			found, n = b, n+1
 		}
 	}

@@ -17,45 +17,45 @@ import (
 
 // A person is told what happened, that nothing was changed, and one thing to do,
 // in words that need no knowledge.
-func TestEveryErrorHasWords(t *testing.T) {
-	errs := []error{raftnode.ErrApart, raftnode.ErrLate, ErrHalfNamed, circlestate.ErrMalformed, &account.SlowError{Wait: 90 * time.Second}}
-	for _, row := range table() {
+func TestExplain_CoversEveryError(t *testing.T) {
+	errs := []error{raftnode.ErrPartitioned, raftnode.ErrCommitTimeout, ErrPartialRename, circlestate.ErrMalformedCommand, &account.ThrottledError{Wait: 90 * time.Second}}
+	for _, row := range errorTexts() {
 		errs = append(errs, row.err)
 	}
-	for _, c := range []circlestate.Code{
-		circlestate.Invalid, circlestate.Stranger, circlestate.NotYours, circlestate.Refused, circlestate.Changed, circlestate.Missing,
-		circlestate.Exists, circlestate.NameTaken, circlestate.Full, circlestate.Keeps, circlestate.Votes, circlestate.Expired, "something-newer",
+	for _, c := range []circlestate.ResultCode{
+		circlestate.Invalid, circlestate.InactiveBox, circlestate.NotAuthorized, circlestate.Rejected, circlestate.VersionConflict, circlestate.NotFound,
+		circlestate.AlreadyExists, circlestate.NameTaken, circlestate.LimitReached, circlestate.StillKeeper, circlestate.WouldLoseQuorum, circlestate.InviteExpired, "something-newer",
 	} {
 		errs = append(errs, &RefusedError{c})
 	}
-	for _, reason := range []string{HouseThere, NoHouse, LoginThere, LoginBare} {
-		errs = append(errs, &JoinError{reason, "Mill Lane", pair.Guide{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak Street"}}}})
+	for _, reason := range []string{ReasonHouseExists, ReasonNoSuchHouse, ReasonLoginExists, ReasonNoKeeperKey} {
+		errs = append(errs, &JoinError{reason, "Mill Lane", pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak Street"}}}})
 	}
 	for _, err := range errs {
 		w, ok := Explain(fmt.Errorf("wrapped: %w", err))
-		if !ok || w.Code == "" || !strings.Contains(w.Sentence, "othing was changed") && !strings.Contains(w.Sentence, "nothing is lost") {
+		if !ok || w.Code == "" || !strings.Contains(w.English, "othing was changed") && !strings.Contains(w.English, "nothing is lost") {
 			t.Errorf("%v: %+v", err, w)
 		}
-		if !strings.HasSuffix(w.Sentence, ".") || strings.Count(w.Sentence, ". ") < 2 {
-			t.Errorf("%v: not three sentences: %s", err, w.Sentence)
+		if !strings.HasSuffix(w.English, ".") || strings.Count(w.English, ". ") < 2 {
+			t.Errorf("%v: not three sentences: %s", err, w.English)
 		}
 		for _, word := range []string{"node", "quorum", "raft", "shard", "replica", "peer"} {
-			if strings.Contains(strings.ToLower(w.Sentence), word) {
+			if strings.Contains(strings.ToLower(w.English), word) {
 				t.Errorf("%v: says %q", err, word)
 			}
 		}
 	}
-	for c := pair.Garbage; c <= pair.BadKeeper; c++ {
-		errs = append(errs, &pair.Refusal{Code: c})
+	for c := pair.CodeMalformed; c <= pair.CodeKeeperKeyMismatch; c++ {
+		errs = append(errs, &pair.RefusalError{Code: c})
 	}
-	errs = append(errs, &OtherBoxError{Box: "Mabel", House: "Mill Lane"}, &OtherBoxError{Box: "Mabel", House: "Mill Lane", Ahead: true})
+	errs = append(errs, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane"}, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane", Ahead: true})
 	for _, err := range errs { // pages say it in a language, and name no commands
 		w, _ := Explain(err)
-		if key := "said." + cmp.Or(w.Key, w.Code); !i18n.English().Has(key) {
+		if key := "said." + cmp.Or(w.MessageKey, w.Code); !i18n.English().HasMessage(key) {
 			t.Errorf("%v: no text %q", err, key)
 		}
-		if said := w.Say(nil); strings.Contains(said, "redhen") || strings.Contains(said, "{") {
-			t.Errorf("%v: %s", err, said)
+		if text := w.Translate(nil); strings.Contains(text, "redhen") || strings.Contains(text, "{") {
+			t.Errorf("%v: %s", err, text)
 		}
 	}
 	if w, ok := Explain(errors.New("else")); ok {
@@ -63,11 +63,11 @@ func TestEveryErrorHasWords(t *testing.T) {
 	}
 }
 
-func TestEveryRefusalHasItsOwnCode(t *testing.T) {
-	seen := map[string]pair.Code{}
-	for c := pair.Garbage; c <= pair.BadKeeper; c++ {
-		w, ok := Explain(&pair.Refusal{Code: c})
-		if !ok || w.Sentence == "" {
+func TestExplain_PairingRefusalsHaveDistinctCodes(t *testing.T) {
+	seen := map[string]pair.RefusalCode{}
+	for c := pair.CodeMalformed; c <= pair.CodeKeeperKeyMismatch; c++ {
+		w, ok := Explain(&pair.RefusalError{Code: c})
+		if !ok || w.English == "" {
 			t.Errorf("refusal %d: %+v", c, w)
 		}
 		if other, twice := seen[w.Code]; twice {

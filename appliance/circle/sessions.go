@@ -12,10 +12,10 @@ func (c *Circle) EndSessions(ctx context.Context, login string) error {
 	if err != nil {
 		return err
 	}
-	put, err := c.cfg.Accounts.EndSessions(acc.ID)
+	put, err := c.cfg.Accounts.EndAllSessions(acc.ID)
 	if err != nil {
 		return err
 	}
-	_, err = c.command(ctx, circlestate.Command{PutAccount: &put})
+	_, err = c.propose(ctx, circlestate.Command{PutAccount: &put})
 	return err
 }

@@ -14,38 +14,38 @@ import (
 
 // Signers are the keepers who have a say in something.
 type Signers struct {
-	All []Signer // by name
-	Old bool     // the circle is at level 1, where no word comes back
+	All        []Signer // by name
+	AtLevelOne bool     // the circle is at level 1, where no word comes back
 }
 
 // Signer is one of them.
 type Signer struct {
-	ID      ident.AccountID
-	Name    string
-	HasWord bool // else it went with a password
-	Signed  bool
+	ID           ident.AccountID
+	Name         string
+	HasKeeperKey bool // else it went with a password
+	Signed       bool
 }
 
-// signersOf lists the keepers of the boxes that have a say.
-func signersOf(v circlestate.View, hasSay func(roster.Box) bool) Signers {
-	s, names := Signers{Old: v.Level() < 2}, account.Called(v.Accounts())
+// entitledSigners lists the keepers of the boxes that have a say.
+func entitledSigners(v circlestate.View, isEntitled func(roster.Box) bool) Signers {
+	s, names := Signers{AtLevelOne: v.Level() < 2}, account.DisplayNames(v.Accounts())
 	for _, b := range v.Roster().Members() {
-		if _, seen := s.find(b.Keeper); !seen && hasSay(b) {
-			s.All = append(s.All, Signer{ID: b.Keeper, Name: names[b.Keeper], HasWord: v.HasWord(b.Keeper)})
+		if _, seen := s.find(b.Keeper); !seen && isEntitled(b) {
+			s.All = append(s.All, Signer{ID: b.Keeper, Name: names[b.Keeper], HasKeeperKey: v.HasKeeperKey(b.Keeper)})
 		}
 	}
 	slices.SortFunc(s.All, func(a, b Signer) int { return collation.Compare(a.Name, b.Name) })
 	return s
 }
 
-// removers are those who say that a box is gone.
-func removers(v circlestate.View, body roster.GoneBody) Signers {
+// removalSigners are those who say that a box is gone.
+func removalSigners(v circlestate.View, body roster.RemoveBody) Signers {
 	r := v.Roster()
-	s := signersOf(v, func(b roster.Box) bool { return r.MayRemove(b.KeeperKey, body.Box) })
+	s := entitledSigners(v, func(b roster.Box) bool { return r.CanSignRemoval(b.KeeperKey, body.Box) })
 	for _, p := range v.Petitions() {
-		said, err := p.Change.GoneBody()
-		for i, one := range s.All {
-			if key, _ := r.KeeperKey(one.ID); err == nil && said.Box == body.Box && p.Change.SignedBy(key) {
+		petitioned, err := p.Change.RemoveBody()
+		for i, signer := range s.All {
+			if key, _ := r.KeeperKey(signer.ID); err == nil && petitioned.Box == body.Box && p.Change.IsSignedBy(key) {
 				s.All[i].Signed = true
 			}
 		}
@@ -53,77 +53,77 @@ func removers(v circlestate.View, body roster.GoneBody) Signers {
 	return s
 }
 
-// Instead reports whether the keeper of this box has lost their word, and returns who may
+// SubstituteSigners reports whether the keeper of this box has lost their word, and returns who may
 // sign a takeover here in their place.
-func (c *Circle) Instead() (s Signers, needed bool) {
-	_ = c.look(func(v circlestate.View) error { // without a circle there is nothing to sign
-		s, needed = instead(v, c.cfg.Key.BoxID())
+func (c *Circle) SubstituteSigners() (s Signers, needed bool) {
+	_ = c.readState(func(v circlestate.View) error { // without a circle there is nothing to sign
+		s, needed = substituteSigners(v, c.cfg.Key.BoxID())
 		return nil
 	})
 	return s, needed
 }
 
-func instead(v circlestate.View, box ident.BoxID) (s Signers, needed bool) {
+func substituteSigners(v circlestate.View, box ident.BoxID) (s Signers, needed bool) {
 	here, _ := v.Roster().Box(box)
-	if v.HasWord(here.Keeper) {
+	if v.HasKeeperKey(here.Keeper) {
 		return s, false
 	}
-	return signersOf(v, func(b roster.Box) bool { return v.Level() >= 2 && v.HasWord(b.Keeper) }), true
+	return entitledSigners(v, func(b roster.Box) bool { return v.Level() >= 2 && v.HasKeeperKey(b.Keeper) }), true
 }
 
 func (s Signers) find(id ident.AccountID) (Signer, bool) {
-	if i := slices.IndexFunc(s.All, func(one Signer) bool { return one.ID == id }); i >= 0 {
+	if i := slices.IndexFunc(s.All, func(signer Signer) bool { return signer.ID == id }); i >= 0 {
 		return s.All[i], true
 	}
 	return Signer{}, false
 }
 
-// Can reports whether somebody has a say, and their word.
-func (s Signers) Can(id ident.AccountID) bool {
-	one, _ := s.find(id)
-	return one.HasWord
+// CanSign reports whether somebody has a say, and their word.
+func (s Signers) CanSign(id ident.AccountID) bool {
+	signer, _ := s.find(id)
+	return signer.HasKeeperKey
 }
 
-// Lacks reports whether somebody has a say, but not their word.
-func (s Signers) Lacks(id ident.AccountID) bool {
-	one, ok := s.find(id)
-	return ok && !one.HasWord
+// HasLostKey reports whether somebody has a say, but not their word.
+func (s Signers) HasLostKey(id ident.AccountID) bool {
+	signer, ok := s.find(id)
+	return ok && !signer.HasKeeperKey
 }
 
-// Names lists those who have their word or do not, and have yet to sign.
-func (s Signers) Names(withWord bool) (names []string) {
-	for _, one := range s.All {
-		if one.HasWord == withWord && !one.Signed {
-			names = append(names, one.Name)
+// PendingNames lists those who have their word or do not, and have yet to sign.
+func (s Signers) PendingNames(withKey bool) (names []string) {
+	for _, signer := range s.All {
+		if signer.HasKeeperKey == withKey && !signer.Signed {
+			names = append(names, signer.Name)
 		}
 	}
 	return names
 }
 
-// Say tells somebody who signs, and the way where too few can; more is how many still must.
-func (s Signers) Say(w *i18n.Words, to ident.AccountID, more int) string {
-	me, hasSay := s.find(to)
-	can, cannot := s.Names(true), s.Names(false)
-	var said []string
+// Describe tells somebody who signs, and the way where too few can; more is how many still must.
+func (s Signers) Describe(w *i18n.Translator, to ident.AccountID, remaining int) string {
+	me, isEntitled := s.find(to)
+	can, cannot := s.PendingNames(true), s.PendingNames(false)
+	var sentences []string
 	switch {
-	case !hasSay:
-		said = append(said, w.Say("signs.others", "n", more))
+	case !isEntitled:
+		sentences = append(sentences, w.Translate("signs.others", "n", remaining))
 	case me.Signed:
-		said = append(said, w.Say("signs.signed", "n", more))
-	case !me.HasWord:
-		said = append(said, w.Say("signs.not-you", "n", more))
+		sentences = append(sentences, w.Translate("signs.signed", "n", remaining))
+	case !me.HasKeeperKey:
+		sentences = append(sentences, w.Translate("signs.not-you", "n", remaining))
 	default:
-		said = append(said, w.Say("gone.signs", "n", more))
+		sentences = append(sentences, w.Translate("gone.signs", "n", remaining))
 	}
-	if len(can) > 0 && (!me.HasWord || me.Signed || len(cannot) > 0) {
-		said = append(said, w.Say("signs.can", "names", w.List(can)))
+	if len(can) > 0 && (!me.HasKeeperKey || me.Signed || len(cannot) > 0) {
+		sentences = append(sentences, w.Translate("signs.can", "names", w.JoinList(can)))
 	}
 	switch {
-	case len(can) >= more:
-	case s.Old:
-		said = append(said, w.Say("signs.old", "names", w.List(cannot)))
-	case me.HasWord || !hasSay:
-		said = append(said, w.Say("signs.call", "names", w.List(cannot)))
+	case len(can) >= remaining:
+	case s.AtLevelOne:
+		sentences = append(sentences, w.Translate("signs.old", "names", w.JoinList(cannot)))
+	case me.HasKeeperKey || !isEntitled:
+		sentences = append(sentences, w.Translate("signs.call", "names", w.JoinList(cannot)))
 	}
-	return strings.Join(said, " ")
+	return strings.Join(sentences, " ")
 }

@@ -12,52 +12,52 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// OtherBoxError says that a takeover must look at another box first: one that is not
+// TakeoverBlockedError says that a takeover must look at another box first: one that is not
 // in reach, or that has more than this one (Ahead).
-type OtherBoxError struct {
+type TakeoverBlockedError struct {
 	Box, House string
 	Ahead      bool
 }
 
 // Error names the box.
-func (e *OtherBoxError) Error() string {
+func (e *TakeoverBlockedError) Error() string {
 	if e.Ahead {
 		return fmt.Sprintf("box %s at %s has more than this one", e.Box, e.House)
 	}
 	return fmt.Sprintf("box %s at %s is not in reach", e.Box, e.House)
 }
 
-// words tell what is to be done about it.
-func (e *OtherBoxError) words() Words {
+// explanation tell what is to be done about it.
+func (e *TakeoverBlockedError) explanation() Explanation {
 	about := []any{"box", e.Box, "house", e.House}
 	if e.Ahead {
-		return Words{Code: "other-box-first", About: about, Sentence: fmt.Sprintf("The box %s at %s has more of what was decided last.%sDo the same at that box.", e.Box, e.House, unchanged)}
+		return Explanation{Code: "other-box-first", Args: about, English: fmt.Sprintf("The box %s at %s has more of what was decided last.%sDo the same at that box.", e.Box, e.House, nothingChangedText)}
 	}
-	return Words{Code: "other-box-away", About: about, Sentence: fmt.Sprintf("The box %s at %s is not in reach, and may have what this one has not.%sWait until it is in reach, or give that house up as well.", e.Box, e.House, unchanged)}
+	return Explanation{Code: "other-box-away", Args: about, English: fmt.Sprintf("The box %s at %s is not in reach, and may have what this one has not.%sWait until it is in reach, or give that house up as well.", e.Box, e.House, nothingChangedText)}
 }
 
 // TakeOver has the circle go on from this box without houses that are lost for good,
 // when so many are lost that it can decide nothing any more. The keeper is that of
 // this box, or one who signs Instead; houses are named in full, as a person types them to confirm.
 func (c *Circle) TakeOver(ctx context.Context, houses []string, keeper, password string) error {
-	if c.Out() {
-		return ErrOut
+	if c.IsExcluded() {
+		return ErrExcluded
 	}
 	acc, err := c.Account(keeper)
 	if err != nil {
 		return err
 	}
-	lost, err := c.boxesOf(houses, acc.ID)
+	lost, err := c.boxesOfLostHouses(houses, acc.ID)
 	if err != nil {
 		return err
 	}
-	key, err := c.cfg.Accounts.KeeperKey(ctx, acc.ID, password)
+	key, err := c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
 	if err != nil {
 		return err
 	}
 	err = c.cfg.Node.TakeOver(ctx, lost, func(v circlestate.View) (roster.Change, error) { return c.signTakeover(v.Roster(), lost, key) })
 	if other, ok := errors.AsType[*raftnode.SurvivorError](err); ok {
-		return c.named(other)
+		return c.takeoverBlockedError(other)
 	}
 	return err
 }
@@ -68,16 +68,16 @@ func (c *Circle) KeeperKey(ctx context.Context, keeper, password string) (ident.
 	if err != nil {
 		return ident.Key{}, err
 	}
-	return c.cfg.Accounts.KeeperKey(ctx, acc.ID, password)
+	return c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
 }
 
-// boxesOf returns the active boxes of the houses, ascending; the account must be the
+// boxesOfLostHouses returns the active boxes of the houses, ascending; the account must be the
 // keeper of this box, which stands elsewhere, or one who signs Instead.
-func (c *Circle) boxesOf(houses []string, keeper ident.AccountID) (boxes []ident.BoxID, err error) {
-	err = c.look(func(v circlestate.View) error {
+func (c *Circle) boxesOfLostHouses(houses []string, keeper ident.AccountID) (boxes []ident.BoxID, err error) {
+	err = c.readState(func(v circlestate.View) error {
 		r := v.Roster()
 		here, _ := r.Box(c.cfg.Key.BoxID())
-		if others, _ := instead(v, here.ID); here.Keeper != keeper && !others.Can(keeper) {
+		if others, _ := substituteSigners(v, here.ID); here.Keeper != keeper && !others.CanSign(keeper) {
 			return ErrNotKeeper
 		}
 		for _, name := range houses {
@@ -104,12 +104,12 @@ func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.
 	here, _ := r.Box(body.Box)
 	for _, b := range r.Members() {
 		if b.Keeper != here.Keeper && b.KeeperKey.Equal(keeper.Public()) {
-			body.Instead = b.Keeper
+			body.SubstituteKeeper = b.Keeper
 		}
 	}
 	for _, id := range lost {
-		if b, ok := r.Box(id); ok && r.Active(id) {
-			body.Lost = append(body.Lost, roster.Lost{Box: id, Rev: b.Rev})
+		if b, ok := r.Box(id); ok && r.IsActive(id) {
+			body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: id, Rev: b.Rev})
 		}
 	}
 	change := roster.NewTakeover(body, c.cfg.Key, keeper)
@@ -117,9 +117,9 @@ func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.
 	return change, err
 }
 
-func (c *Circle) named(e *raftnode.SurvivorError) error {
-	other := &OtherBoxError{Ahead: e.Ahead}
-	if err := c.look(func(v circlestate.View) error {
+func (c *Circle) takeoverBlockedError(e *raftnode.SurvivorError) error {
+	other := &TakeoverBlockedError{Ahead: e.IsAhead}
+	if err := c.readState(func(v circlestate.View) error {
 		b, _ := v.Roster().Box(e.Box)
 		h, _ := v.Roster().House(b.House)
 		other.Box, other.House = b.Name, h.Name

@@ -8,38 +8,38 @@ import (
 	"redhen/raftnode"
 )
 
-func TestATakeoverIsSignedByTheKeeperOfThisBox(t *testing.T) {
-	w, ctx := founded(t), t.Context()
+func TestTakeOver_RequiresKeeperOfThisBox(t *testing.T) {
+	w, ctx := newEnvWithCircle(t), t.Context()
 	oak := w.admitBox("Oak Street", "oak", "ben")
 	ash := w.admitBox("Ash Way", "ash", "cleo")
-	pw := password("anna")
-	w.wants("a house that there is not", w.TakeOver(ctx, []string{"Elm Road"}, "anna", pw), "no-house")
-	w.wants("this house", w.TakeOver(ctx, []string{"Oak Street", "Mill Lane"}, "anna", pw), "own-house")
-	w.wants("another keeper", w.TakeOver(ctx, []string{"Oak Street"}, "ben", password("ben")), "not-keeper")
-	w.wants("a wrong password", w.TakeOver(ctx, []string{"Oak Street"}, "anna", "wrong"), "wrong-password")
-	w.node.refuse = raftnode.ErrNotLost
-	w.wants("a house that answers", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "not-lost")
-	w.node.refuse = raftnode.ErrEnoughLeft
-	w.wants("enough are left", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "enough-left")
-	w.node.refuse = &raftnode.SurvivorError{Box: ash}
+	pw := passwordFor("anna")
+	w.wantErrorCode("a house that there is not", w.TakeOver(ctx, []string{"Elm Road"}, "anna", pw), "no-house")
+	w.wantErrorCode("this house", w.TakeOver(ctx, []string{"Oak Street", "Mill Lane"}, "anna", pw), "own-house")
+	w.wantErrorCode("another keeper", w.TakeOver(ctx, []string{"Oak Street"}, "ben", passwordFor("ben")), "not-keeper")
+	w.wantErrorCode("a wrong password", w.TakeOver(ctx, []string{"Oak Street"}, "anna", "wrong"), "wrong-password")
+	w.node.takeoverErr = raftnode.ErrBoxStillOnline
+	w.wantErrorCode("a house that answers", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "not-lost")
+	w.node.takeoverErr = raftnode.ErrQuorumRemains
+	w.wantErrorCode("enough are left", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "enough-left")
+	w.node.takeoverErr = &raftnode.SurvivorError{Box: ash}
 	err := w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw)
-	w.wants("another house is away", err, "other-box-away")
+	w.wantErrorCode("another house is away", err, "other-box-away")
 	if want := "box ash at Ash Way is not in reach"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	w.node.refuse = &raftnode.SurvivorError{Box: ash, Ahead: true}
-	w.wants("another house has more", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "other-box-first")
+	w.node.takeoverErr = &raftnode.SurvivorError{Box: ash, IsAhead: true}
+	w.wantErrorCode("another house has more", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "other-box-first")
 	if w.Roster().Era() != 0 {
 		t.Fatal("something has begun")
 	}
-	w.node.refuse = nil
+	w.node.takeoverErr = nil
 	if err := w.TakeOver(ctx, []string{"Oak Street", "Ash Way"}, "anna", pw); err != nil {
 		t.Fatal(err)
 	}
-	if r := w.Roster(); r.Era() != 1 || r.Active(oak) || r.Active(ash) || !r.Active(w.key.BoxID()) {
+	if r := w.Roster(); r.Era() != 1 || r.IsActive(oak) || r.IsActive(ash) || !r.IsActive(w.key.BoxID()) {
 		t.Errorf("era %d, members %v", r.Era(), r.Members())
 	}
-	if b, _ := w.Roster().Box(oak); b.Status != roster.StatusGone {
+	if b, _ := w.Roster().Box(oak); b.Status != roster.StatusLost {
 		t.Errorf("the box of the lost house is %v", b.Status)
 	}
 	if p, _ := w.placement(ident.CircleShard); len(p.Replicas) != 1 || p.Era != 1 {

@@ -12,22 +12,22 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Exposure is a credential that was made at a stolen box or was known to it.
-type Exposure struct {
-	circlestate.Origin
-	Owner  circlestate.Account
-	Stolen roster.Box
+// ExposedCredential is a credential that was made at a stolen box or was known to it.
+type ExposedCredential struct {
+	circlestate.CredentialOrigin
+	Owner     circlestate.Account
+	StolenBox roster.Box
 	// Title is the name of the app password, passkey or box, if it has one.
 	Title string
 }
 
-// Exposures lists them, the newest first. It is empty where nothing was stolen.
-func (c *Circle) Exposures() (list []Exposure) {
-	_ = c.look(func(v circlestate.View) error { // a box without a circle has none
-		for _, o := range v.Exposures() {
-			e := Exposure{Origin: o, Title: o.Name}
+// ExposedCredentials lists them, the newest first. It is empty where nothing was stolen.
+func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
+	_ = c.readState(func(v circlestate.View) error { // a box without a circle has none
+		for _, o := range v.ExposedCredentials() {
+			e := ExposedCredential{CredentialOrigin: o, Title: o.Name}
 			e.Owner, _ = v.Account(o.Ref.Account)
-			e.Stolen, _ = v.Roster().Box(o.Box)
+			e.StolenBox, _ = v.Roster().Box(o.Box)
 			if b, ok := v.Roster().Box(ident.BoxID(o.Ref.ID)); ok {
 				e.Title = b.Name
 			}
@@ -35,19 +35,19 @@ func (c *Circle) Exposures() (list []Exposure) {
 				e.Title = e.Owner.Passkeys[i].Name
 			}
 			if o.Ref.Kind == circlestate.CredLink {
-				l, _ := v.Link([32]byte(o.Ref.ID))
+				l, _ := v.ShareLink([32]byte(o.Ref.ID))
 				e.Time = l.Created
 			}
 			list = append(list, e)
 		}
 		return nil
 	})
-	slices.SortStableFunc(list, func(a, b Exposure) int { return cmp.Compare(b.Time, a.Time) })
+	slices.SortStableFunc(list, func(a, b ExposedCredential) int { return cmp.Compare(b.Time, a.Time) })
 	return list
 }
 
-// AtRisk is what an account still has from before the last theft.
-type AtRisk struct {
+// CredentialRisk is what an account still has from before the last theft.
+type CredentialRisk struct {
 	// Password is true unless it is known to have been changed since. The thief has its hash.
 	Password bool
 	// AppPasswords counts them, and UnknownOrigin those that do not say where they were made.
@@ -56,24 +56,24 @@ type AtRisk struct {
 	Links int
 }
 
-// AtRisk returns that for an account and a stolen box.
-func (c *Circle) AtRisk(id ident.AccountID, stolen roster.Box) (risk AtRisk) {
-	_ = c.look(func(v circlestate.View) error { // a box without a circle has none
-		set, _ := v.Origin(circlestate.CredentialRef{Kind: circlestate.CredPassword, Account: id})
-		risk.Password = set.Roster < stolen.Rev
+// CredentialRisk returns that for an account and a stolen box.
+func (c *Circle) CredentialsAtRisk(id ident.AccountID, stolen roster.Box) (risk CredentialRisk) {
+	_ = c.readState(func(v circlestate.View) error { // a box without a circle has none
+		set, _ := v.CredentialOrigin(circlestate.CredentialRef{Kind: circlestate.CredPassword, Account: id})
+		risk.Password = set.RosterLen < stolen.Rev
 		a, _ := v.Account(id)
-		for _, d := range a.Devices {
-			if !v.DigestExposed(id, d.ID) {
+		for _, d := range a.AppPasswords {
+			if !v.IsDigestHashExposed(id, d.ID) {
 				continue
 			}
 			risk.AppPasswords++
-			if _, ok := v.Origin(circlestate.CredentialRef{Kind: circlestate.CredAppPassword, Account: id, ID: []byte(d.ID)}); !ok {
+			if _, ok := v.CredentialOrigin(circlestate.CredentialRef{Kind: circlestate.CredAppPassword, Account: id, ID: []byte(d.ID)}); !ok {
 				risk.UnknownOrigin++
 			}
 		}
 		for _, s := range v.SpacesOf(id) {
-			for _, l := range v.Links(s.ID) {
-				if l.By == id && l.Created <= stolen.Until && !l.Over(c.cfg.Now().UnixMilli()) {
+			for _, l := range v.ShareLinks(s.ID) {
+				if l.CreatedBy == id && l.Created <= stolen.Until && !l.IsExpired(c.cfg.Now().UnixMilli()) {
 					risk.Links++
 				}
 			}
@@ -83,25 +83,25 @@ func (c *Circle) AtRisk(id ident.AccountID, stolen roster.Box) (risk AtRisk) {
 	return risk
 }
 
-// Review commits a keeper's decisions. The password must open the key by which they keep a box: a
+// ReviewExposedCredentials commits a keeper's decisions. The password must open the key by which they keep a box: a
 // thief who has reset that password cannot approve their own changes. A credential that has gone
 // meanwhile is skipped.
-func (c *Circle) Review(ctx context.Context, keeper, password string, decisions []circlestate.Review) error {
+func (c *Circle) ReviewExposedCredentials(ctx context.Context, keeper, password string, decisions []circlestate.ReviewCredential) error {
 	acc, err := c.Account(keeper)
 	if err != nil {
 		return err
 	}
-	key, err := c.cfg.Accounts.KeeperKey(ctx, acc.ID, password)
+	key, err := c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
 	if err != nil {
 		return err
 	}
-	if kept, _ := c.Roster().KeeperKey(acc.ID); !kept.Equal(key.Public()) {
+	if rosterKey, _ := c.Roster().KeeperKey(acc.ID); !rosterKey.Equal(key.Public()) {
 		return ErrNotKeeper
 	}
 	for _, r := range decisions {
-		r.By = acc.ID
-		_, err := c.command(ctx, circlestate.Command{Review: &r})
-		if no, ok := errors.AsType[*RefusedError](err); err != nil && (!ok || no.Code != circlestate.Missing) {
+		r.Reviewer = acc.ID
+		_, err := c.propose(ctx, circlestate.Command{ReviewCredential: &r})
+		if refused, ok := errors.AsType[*RefusedError](err); err != nil && (!ok || refused.Code != circlestate.NotFound) {
 			return err
 		}
 	}

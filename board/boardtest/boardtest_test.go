@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-func TestTreesAreWhole(t *testing.T) {
-	if got := len(Names()); got != 6 {
+func TestNewFS_ResolvesLinksAndReturnsCopies(t *testing.T) {
+	if got := len(BoardNames()); got != 6 {
 		t.Errorf("%d trees", got)
 	}
-	for _, name := range Names() {
-		m := Tree(name)
+	for _, name := range BoardNames() {
+		m := NewFS(name)
 		for path, f := range m {
 			if f.Mode&fs.ModeSymlink == 0 {
 				continue
@@ -19,15 +19,15 @@ func TestTreesAreWhole(t *testing.T) {
 				t.Errorf("%s: link %s -> %s: %v", name, path, f.Data, err)
 			}
 		}
-		Set(m, "proc/uptime", "1.0 1.0\n")
-		if b, err := fs.ReadFile(Tree(name), "proc/uptime"); err != nil || string(b) == "1.0 1.0\n" {
+		SetFile(m, "proc/uptime", "1.0 1.0\n")
+		if b, err := fs.ReadFile(NewFS(name), "proc/uptime"); err != nil || string(b) == "1.0 1.0\n" {
 			t.Errorf("%s: two trees share a file, %v", name, err)
 		}
 	}
 }
 
-func TestParse(t *testing.T) {
-	m, err := parse("# c\n\na/b: x\\0y\nl -> a\nlong:\n  1: one\n    2\nempty: \n")
+func TestParseFixture(t *testing.T) {
+	m, err := parseFixture("# c\n\na/b: x\\0y\nl -> a\nlong:\n  1: one\n    2\nempty: \n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestParse(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"nothing", "/a: x", "a//b: x", "  indented"} {
-		if _, err := parse(bad); err == nil {
+		if _, err := parseFixture(bad); err == nil {
 			t.Errorf("%q accepted", bad)
 		}
 	}

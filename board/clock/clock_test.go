@@ -5,50 +5,50 @@ import (
 	"time"
 )
 
-func TestTheMiddleOfFriendsCountsAndNothingIsSetBack(t *testing.T) {
+func TestCheckBehind_UsesMedianAndNeverGoesBack(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	const day = 24 * time.Hour
 	for name, c := range map[string]struct {
-		friends []time.Duration // ahead of now
-		want    time.Duration   // 0: nothing is set
+		peers []time.Duration // ahead of now
+		want  time.Duration   // 0: nothing is set
 	}{
 		"nobody":              {nil, 0},
 		"one":                 {[]time.Duration{day}, day},
-		"a little":            {[]time.Duration{Slack}, 0},
+		"a little":            {[]time.Duration{MaxSkew}, 0},
 		"behind us":           {[]time.Duration{-day, -day, -day}, 0},
 		"one of three is mad": {[]time.Duration{time.Second, 2 * time.Second, 900 * day}, 0},
 		"two differ":          {[]time.Duration{900 * day, day}, day},
 		"three know":          {[]time.Duration{day, day + time.Second, -900 * day}, day},
 		"out of reason":       {[]time.Duration{20 * 365 * day}, 0},
 	} {
-		var friends []time.Time
-		for _, ahead := range c.friends {
-			friends = append(friends, now.Add(ahead))
+		var peers []time.Time
+		for _, ahead := range c.peers {
+			peers = append(peers, now.Add(ahead))
 		}
-		then, behind := Behind(now, friends)
+		then, behind := CheckBehind(now, peers)
 		if behind != (c.want != 0) || behind && then.Sub(now) != c.want {
 			t.Errorf("%s: %v ahead, %t, want %v", name, then.Sub(now), behind, c.want)
 		}
 	}
 }
 
-// TestAClockThatWasNeverSet: a board without a chip begins in 1970, or at the time of its release.
-func TestAClockThatWasNeverSet(t *testing.T) {
+// TestCheckBehind_UnsetClock: a board without a chip begins in 1970, or at the time of its release.
+func TestCheckBehind_UnsetClock(t *testing.T) {
 	right := time.Date(2031, 3, 1, 12, 0, 0, 0, time.UTC)
 	for _, now := range []time.Time{time.Unix(9, 0), time.Date(2001, 9, 9, 0, 0, 0, 0, time.UTC)} {
-		if then, behind := Behind(now, []time.Time{right, time.Unix(5, 0)}); !behind || !then.Equal(right) {
+		if then, behind := CheckBehind(now, []time.Time{right, time.Unix(5, 0)}); !behind || !then.Equal(right) {
 			t.Errorf("%v: got %v, %t", now, then, behind)
 		}
-		if then, behind := Behind(now, []time.Time{right.AddDate(60, 0, 0)}); behind {
+		if then, behind := CheckBehind(now, []time.Time{right.AddDate(60, 0, 0)}); behind {
 			t.Errorf("%v: set to %v", now, then)
 		}
-		if then, behind := Behind(now, []time.Time{time.Unix(5, 0)}); behind {
+		if then, behind := CheckBehind(now, []time.Time{time.Unix(5, 0)}); behind {
 			t.Errorf("%v: set back to %v", now, then)
 		}
 	}
 }
 
-func TestTheAgreedTime(t *testing.T) {
+func TestMajorityTime(t *testing.T) {
 	for _, years := range [][]int{ // the agreed one, the own, those of friends
 		{1970, 1970}, {1970, 1970, 2000}, {2030, 1970, 2030}, {2030, 1970, 2040, 2030}, {2030, 2030, 1970, 1970},
 		{2030, 2030, 2040}, {2030, 2030, 2027}, {2030, 2040, 2030, 2030}, {2030, 2027, 2030, 2030, 1970},
@@ -58,25 +58,25 @@ func TestTheAgreedTime(t *testing.T) {
 		for _, y := range years {
 			all = append(all, time.Date(y, 3, 1, 0, 0, 0, 0, time.UTC))
 		}
-		if got := Agreed(all[1], all[2:]); !got.Equal(all[0]) {
+		if got := MajorityTime(all[1], all[2:]); !got.Equal(all[0]) {
 			t.Errorf("%v: got %v", years, got)
 		}
 	}
 }
 
-func TestTheInternetKnowsBetterThanAFriend(t *testing.T) {
-	right, shown := time.Date(2031, 3, 1, 12, 0, 0, 0, time.UTC), time.Unix(9, 0)
-	f := Follower{Now: func() time.Time { return shown }, Set: func(to time.Time) error { shown = to; return nil }}
+func TestPeerSyncer_StopsAfterExternalSet(t *testing.T) {
+	right, reading := time.Date(2031, 3, 1, 12, 0, 0, 0, time.UTC), time.Unix(9, 0)
+	f := PeerSyncer{Now: func() time.Time { return reading }, Set: func(to time.Time) error { reading = to; return nil }}
 	ahead := right.AddDate(1, 0, 0)
-	for _, friend := range []time.Time{right, ahead} {
-		if f.Follow([]time.Time{friend}); !shown.Equal(friend) {
-			t.Fatalf("without the internet: %v, want %v", shown, friend)
+	for _, peerTime := range []time.Time{right, ahead} {
+		if f.Sync([]time.Time{peerTime}); !reading.Equal(peerTime) {
+			t.Fatalf("without the internet: %v, want %v", reading, peerTime)
 		}
 	}
-	shown = right
+	reading = right
 	for range 2 {
-		if f.Follow([]time.Time{ahead}); !shown.Equal(right) {
-			t.Fatalf("dragged to %v again", shown)
+		if f.Sync([]time.Time{ahead}); !reading.Equal(right) {
+			t.Fatalf("dragged to %v again", reading)
 		}
 	}
 }

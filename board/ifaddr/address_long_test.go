@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-// alone moves the test's goroutine into a network namespace of its own, which ends with it:
+// enterNetworkNamespace moves the test's goroutine into a network namespace of its own, which ends with it:
 // its thread is never unlocked. Sockets that it opens and programs that it starts are in there.
-func alone(t *testing.T) {
+func enterNetworkNamespace(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("ip"); err != nil {
 		t.Fatal("ip is not installed: make setup")
@@ -24,8 +24,8 @@ func alone(t *testing.T) {
 	}
 }
 
-// ip runs commands of ip(8), and returns what they say.
-func ip(t *testing.T, commands ...string) string {
+// runIPCommands runs commands of ip(8), and returns what they say.
+func runIPCommands(t *testing.T, commands ...string) string {
 	t.Helper()
 	cmd := exec.Command("ip", "-batch", "-")
 	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
@@ -37,20 +37,20 @@ func ip(t *testing.T, commands ...string) string {
 }
 
 // Rule: nothing of a network stays when its lease has ended, and the interface is fit for the next.
-func TestALeaseLeavesNothing(t *testing.T) {
-	alone(t)
-	ip(t, "link add lan type veth peer name port", "link set lan up", "link set port up")
-	ended, end := context.WithCancel(t.Context())
-	end()
+func TestRunDHCP_RemovesAddressesAndRoutes(t *testing.T) {
+	enterNetworkNamespace(t)
+	runIPCommands(t, "link add lan type veth peer name port", "link set lan up", "link set port up")
+	canceledCtx, cancel := context.WithCancel(t.Context())
+	cancel()
 	for range 2 {
-		if err := Set("port", "192.0.2.7/24"); err != nil {
+		if err := Add("port", "192.0.2.7/24"); err != nil {
 			t.Fatal(err)
 		}
-		ip(t, "route add default via 192.0.2.1", "addr add 2001:db8::7/64 dev port nodad", "route add default via fe80::1 dev port")
-		if err := Lease(ended, nil, "dhcp", "port", 0); err != nil {
+		runIPCommands(t, "route add default via 192.0.2.1", "addr add 2001:db8::7/64 dev port nodad", "route add default via fe80::1 dev port")
+		if err := RunDHCP(canceledCtx, nil, "dhcp", "port", 0); err != nil {
 			t.Fatal(err)
 		}
-		left := ip(t, "addr show", "route show table all")
+		left := runIPCommands(t, "addr show", "route show table all")
 		for _, old := range []string{"192.0.2.", "2001:db8:", "default via"} {
 			if strings.Contains(left, old) {
 				t.Fatalf("%s is left:\n%s", old, left)

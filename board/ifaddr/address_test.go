@@ -4,11 +4,11 @@ import (
 	"testing"
 )
 
-func TestNoInterface(t *testing.T) {
-	if err := Set("no-such", "10.0.0.1/24"); err == nil {
+func TestAddAndClear_FailForUnknownInterface(t *testing.T) {
+	if err := Add("no-such", "10.0.0.1/24"); err == nil {
 		t.Error("an interface that is not there has an address")
 	}
-	if err := Clear("no-such"); err == nil {
+	if err := ClearIPv4("no-such"); err == nil {
 		t.Error("an interface that is not there gave its addresses up")
 	}
 }

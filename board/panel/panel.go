@@ -17,26 +17,26 @@ import (
 	"golang.org/x/image/math/fixed"
 )
 
-// Matrix is a QR code, without its white border.
-type Matrix interface {
+// QRMatrix is a QR code, without its white border.
+type QRMatrix interface {
 	// Size is the number of modules on a side.
 	Size() int
-	// Black reports whether the module at column x, row y is black.
-	Black(x, y int) bool
+	// IsBlack reports whether the module at column x, row y is black.
+	IsBlack(x, y int) bool
 }
 
-// Screen is what the screen shows. Every field may be empty.
-type Screen struct {
-	Name    string   // of the box and its house
-	State   string   // a sentence or some
-	Words   []string // that both sides of a pairing show
-	Address Labelled // of the pages
-	Code    Labelled // that claims the box
-	QR      Matrix   // opens the pages; nil: none
+// ScreenContent is what the screen shows. Every field may be empty.
+type ScreenContent struct {
+	Title             string        // of the box and its house
+	StatusText        string        // a sentence or some
+	VerificationWords []string      // that both sides of a pairing show
+	Address           LabelledValue // of the pages
+	ClaimCode         LabelledValue // that claims the box
+	QR                QRMatrix      // opens the pages; nil: none
 }
 
-// Labelled is a value and what stands above it. Without a value neither is shown.
-type Labelled struct{ Label, Value string }
+// LabelledValue is a value and what stands above it. Without a value neither is shown.
+type LabelledValue struct{ Label, Value string }
 
 // Limits of a screen, in pixels. A smaller one cannot be read, a larger one is drawn
 // in its upper left corner.
@@ -44,16 +44,16 @@ const (
 	MinWidth, MinHeight = 320, 200
 	MaxWidth, MaxHeight = 3840, 2160
 
-	quiet    = 4    // white modules around a QR code (ISO/IEC 18004)
-	maxText  = 2000 // bytes of one field
-	maxLines = 12   // of the state
+	qrQuietZone    = 4    // white modules around a QR code (ISO/IEC 18004)
+	maxTextBytes   = 2000 // bytes of one field
+	maxStatusLines = 12   // of the state
 )
 
 // paper, ink, soft and red are the colours of the pages.
-func paper() color.Color { return color.RGBA{0xfb, 0xf7, 0xef, 0xff} }
-func ink() color.Color   { return color.RGBA{0x22, 0x1d, 0x18, 0xff} }
-func soft() color.Color  { return color.RGBA{0x6b, 0x60, 0x55, 0xff} }
-func red() color.Color   { return color.RGBA{0xa3, 0x2f, 0x26, 0xff} }
+func backgroundColor() color.Color { return color.RGBA{0xfb, 0xf7, 0xef, 0xff} }
+func textColor() color.Color       { return color.RGBA{0x22, 0x1d, 0x18, 0xff} }
+func labelColor() color.Color      { return color.RGBA{0x6b, 0x60, 0x55, 0xff} }
+func titleColor() color.Color      { return color.RGBA{0xa3, 0x2f, 0x26, 0xff} }
 
 // Painter draws screens. It is safe for concurrent use.
 type Painter struct {
@@ -76,30 +76,32 @@ func NewPainter() (*Painter, error) {
 }
 
 // Draw returns a picture of the screen, at least as large as can be read.
-func (p *Painter) Draw(s Screen, width, height int) (*image.RGBA, error) {
+func (p *Painter) Draw(s ScreenContent, width, height int) (*image.RGBA, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	width, height = min(max(width, MinWidth), MaxWidth), min(max(height, MinHeight), MaxHeight)
 	img := image.NewRGBA(image.Rect(0, 0, width, height))
-	draw.Draw(img, img.Bounds(), image.NewUniform(paper()), image.Point{}, draw.Src)
+	draw.Draw(img, img.Bounds(), image.NewUniform(backgroundColor()), image.Point{}, draw.Src)
 	margin := height / 16
 	right := width - margin
 	if s.QR != nil {
-		right = drawCode(img, s.QR, margin) - margin
+		right = drawQRCode(img, s.QR, margin) - margin
 	}
-	c := &column{img: img, left: margin, right: right, y: margin, bottom: height - margin}
+	c := &textColumn{img: img, left: margin, right: right, y: margin, bottom: height - margin}
 	unit := min(height/14, (right-margin)/9)
-	err := firstOf(
-		func() error { return c.text(p.bold, unit*5/4, red(), s.Name, 2) },
-		func() error { return c.text(p.regular, unit*2/3, ink(), s.State, maxLines) },
-		func() error { return c.text(p.bold, unit*2/3, ink(), strings.Join(s.Words, "  ·  "), 3) },
-		func() error { return c.labelled(p, unit, s.Address) },
-		func() error { return c.labelled(p, unit, s.Code) },
+	err := runUntilError(
+		func() error { return c.drawText(p.bold, unit*5/4, titleColor(), s.Title, 2) },
+		func() error { return c.drawText(p.regular, unit*2/3, textColor(), s.StatusText, maxStatusLines) },
+		func() error {
+			return c.drawText(p.bold, unit*2/3, textColor(), strings.Join(s.VerificationWords, "  ·  "), 3)
+		},
+		func() error { return c.drawLabelled(p, unit, s.Address) },
+		func() error { return c.drawLabelled(p, unit, s.ClaimCode) },
 	)
 	return img, err
 }
 
-func firstOf(steps ...func() error) error {
+func runUntilError(steps ...func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
@@ -108,19 +110,19 @@ func firstOf(steps ...func() error) error {
 	return nil
 }
 
-// drawCode draws the code at the right side, and returns where its white border begins.
+// drawQRCode draws the code at the right side, and returns where its white border begins.
 // It takes half of the height, and two fifths of the width at most.
-func drawCode(img *image.RGBA, m Matrix, margin int) (left int) {
+func drawQRCode(img *image.RGBA, m QRMatrix, margin int) (left int) {
 	b := img.Bounds()
-	side := m.Size() + 2*quiet
+	side := m.Size() + 2*qrQuietZone
 	scale := max(1, min((b.Dy()-2*margin)*2/3, b.Dx()*2/5)/side)
 	left = b.Dx() - margin - side*scale
 	top := max(margin, (b.Dy()-side*scale)/2)
 	draw.Draw(img, image.Rect(left, top, left+side*scale, top+side*scale), image.White, image.Point{}, draw.Src)
 	for y := range m.Size() {
 		for x := range m.Size() {
-			if m.Black(x, y) {
-				at := image.Pt(left+(x+quiet)*scale, top+(y+quiet)*scale)
+			if m.IsBlack(x, y) {
+				at := image.Pt(left+(x+qrQuietZone)*scale, top+(y+qrQuietZone)*scale)
 				draw.Draw(img, image.Rectangle{at, at.Add(image.Pt(scale, scale))}, image.Black, image.Point{}, draw.Src)
 			}
 		}
@@ -128,25 +130,25 @@ func drawCode(img *image.RGBA, m Matrix, margin int) (left int) {
 	return left
 }
 
-// column is where text goes, from above to below.
-type column struct {
+// textColumn is where text goes, from above to below.
+type textColumn struct {
 	img         *image.RGBA
 	left, right int
 	y, bottom   int
 }
 
-func (c *column) labelled(p *Painter, unit int, what Labelled) error {
-	if what.Value == "" {
+func (c *textColumn) drawLabelled(p *Painter, unit int, item LabelledValue) error {
+	if item.Value == "" {
 		return nil
 	}
-	if err := c.text(p.regular, unit/2, soft(), what.Label, 1); err != nil {
+	if err := c.drawText(p.regular, unit/2, labelColor(), item.Label, 1); err != nil {
 		return err
 	}
-	return c.text(p.bold, unit, ink(), what.Value, 2)
+	return c.drawText(p.bold, unit, textColor(), item.Value, 2)
 }
 
-// text writes lines of a height in pixels, as many as fit, and leaves a gap below.
-func (c *column) text(f *opentype.Font, size int, ink color.Color, text string, lines int) error {
+// drawText writes lines of a height in pixels, as many as fit, and leaves a gap below.
+func (c *textColumn) drawText(f *opentype.Font, size int, fg color.Color, text string, maxLineCount int) error {
 	if text == "" || size < 4 {
 		return nil
 	}
@@ -155,9 +157,9 @@ func (c *column) text(f *opentype.Font, size int, ink color.Color, text string, 
 		return fmt.Errorf("panel: %w", err)
 	}
 	defer face.Close()
-	d := font.Drawer{Dst: c.img, Src: image.NewUniform(ink), Face: face}
-	for i, line := range wrap(&d, text[:min(len(text), maxText)], fixed.I(c.right-c.left)) {
-		if i == lines || c.y+size > c.bottom {
+	d := font.Drawer{Dst: c.img, Src: image.NewUniform(fg), Face: face}
+	for i, line := range wrapText(&d, text[:min(len(text), maxTextBytes)], fixed.I(c.right-c.left)) {
+		if i == maxLineCount || c.y+size > c.bottom {
 			break
 		}
 		d.Dot = fixed.P(c.left, c.y+size)
@@ -168,8 +170,8 @@ func (c *column) text(f *opentype.Font, size int, ink color.Color, text string, 
 	return nil
 }
 
-// wrap breaks a text into lines between words, and a word that is too long anywhere.
-func wrap(d *font.Drawer, text string, width fixed.Int26_6) (lines []string) {
+// wrapText breaks a text into lines between words, and a word that is too long anywhere.
+func wrapText(d *font.Drawer, text string, width fixed.Int26_6) (lines []string) {
 	line := ""
 	for _, word := range strings.Fields(text) {
 		if line != "" && d.MeasureString(line+" "+word) <= width {
@@ -180,15 +182,15 @@ func wrap(d *font.Drawer, text string, width fixed.Int26_6) (lines []string) {
 			lines = append(lines, line)
 		}
 		for line = word; d.MeasureString(line) > width; {
-			n := fitting(d, line, width)
+			n := fittingPrefixLen(d, line, width)
 			lines, line = append(lines, line[:n]), line[n:]
 		}
 	}
 	return append(lines, line)
 }
 
-// fitting is how many bytes of a word fit, one letter at least.
-func fitting(d *font.Drawer, word string, width fixed.Int26_6) (n int) {
+// fittingPrefixLen is how many bytes of a word fit, one letter at least.
+func fittingPrefixLen(d *font.Drawer, word string, width fixed.Int26_6) (n int) {
 	for i := range word {
 		if i > 0 && d.MeasureString(word[:i]) > width {
 			break

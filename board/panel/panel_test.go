@@ -11,15 +11,15 @@ import (
 	"golang.org/x/image/math/fixed"
 )
 
-// board is a matrix like a chess board.
-type board int
+// checkerboard is a matrix like a chess board.
+type checkerboard int
 
-func (b board) Size() int { return int(b) }
-func (b board) Black(x, y int) bool {
+func (b checkerboard) Size() int { return int(b) }
+func (b checkerboard) IsBlack(x, y int) bool {
 	return x >= 0 && y >= 0 && x < int(b) && y < int(b) && (x+y)%2 == 0
 }
 
-func painter(t *testing.T) *Painter {
+func newTestPainter(t *testing.T) *Painter {
 	t.Helper()
 	p, err := NewPainter()
 	if err != nil {
@@ -28,18 +28,18 @@ func painter(t *testing.T) *Painter {
 	return p
 }
 
-func full() Screen {
-	return Screen{
-		Name: "Mill Lane", State: "The box has found oak of the circle Hühner. Your friend has to say yes there. Nothing is lost.",
-		Words: []string{"doughnut", "alarm", "scooter", "lobster"}, Address: Labelled{"On your phone, at home, open", "http://192.168.178.141:8080/"}, Code: Labelled{"Code of this box", "12345678"}, QR: board(25),
+func fullScreenContent() ScreenContent {
+	return ScreenContent{
+		Title: "Mill Lane", StatusText: "The box has found oak of the circle Hühner. Your friend has to say yes there. Nothing is lost.",
+		VerificationWords: []string{"doughnut", "alarm", "scooter", "lobster"}, Address: LabelledValue{"On your phone, at home, open", "http://192.168.178.141:8080/"}, ClaimCode: LabelledValue{"Code of this box", "12345678"}, QR: checkerboard(25),
 	}
 }
 
-// inked counts the pixels of a part of a picture that are not paper.
-func inked(img *image.RGBA, r image.Rectangle) (n int) {
+// countDrawnPixels counts the pixels of a part of a picture that are not paper.
+func countDrawnPixels(img *image.RGBA, r image.Rectangle) (n int) {
 	for y := r.Min.Y; y < r.Max.Y; y++ {
 		for x := r.Min.X; x < r.Max.X; x++ {
-			if img.RGBAAt(x, y) != color.RGBAModel.Convert(paper()) {
+			if img.RGBAAt(x, y) != color.RGBAModel.Convert(backgroundColor()) {
 				n++
 			}
 		}
@@ -47,10 +47,10 @@ func inked(img *image.RGBA, r image.Rectangle) (n int) {
 	return n
 }
 
-func TestEverySizeHasAllOnIt(t *testing.T) {
-	p := painter(t)
+func TestDraw_FitsContentAtEverySize(t *testing.T) {
+	p := newTestPainter(t)
 	for _, size := range []image.Point{{320, 200}, {640, 480}, {800, 480}, {1024, 600}, {1920, 1080}, {3840, 2160}, {480, 800}} {
-		img, err := p.Draw(full(), size.X, size.Y)
+		img, err := p.Draw(fullScreenContent(), size.X, size.Y)
 		if err != nil || img.Bounds().Size() != size {
 			t.Fatalf("%v: %v, %v", size, img.Bounds(), err)
 		}
@@ -59,45 +59,45 @@ func TestEverySizeHasAllOnIt(t *testing.T) {
 			image.Rect(0, 0, size.X, margin/2), image.Rect(0, 0, margin-1, size.Y),
 			image.Rect(0, size.Y-margin/2, size.X, size.Y), image.Rect(size.X-margin/2, 0, size.X, size.Y),
 		} {
-			if n := inked(img, edge); n != 0 {
+			if n := countDrawnPixels(img, edge); n != 0 {
 				t.Errorf("%v: %d pixels in the margin %v", size, n, edge)
 			}
 		}
-		less := full()
-		less.Code = Labelled{}
+		less := fullScreenContent()
+		less.ClaimCode = LabelledValue{}
 		without, err := p.Draw(less, size.X, size.Y)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if size.X >= 640 && size.X > size.Y && inked(img, img.Bounds()) <= inked(without, img.Bounds()) {
+		if size.X >= 640 && size.X > size.Y && countDrawnPixels(img, img.Bounds()) <= countDrawnPixels(without, img.Bounds()) {
 			t.Errorf("%v: the code has no room", size)
 		}
 	}
 }
 
 // Sizes that no screen has are brought into bounds, and nothing needs to be known.
-func TestBoundsOfAScreen(t *testing.T) {
-	p := painter(t)
-	for _, c := range []struct{ ask, want image.Point }{
+func TestDraw_ClampsSize(t *testing.T) {
+	p := newTestPainter(t)
+	for _, c := range []struct{ requested, want image.Point }{
 		{image.Pt(0, -5), image.Pt(MinWidth, MinHeight)}, {image.Pt(1<<20, 1<<20), image.Pt(MaxWidth, MaxHeight)},
 	} {
-		img, err := p.Draw(Screen{}, c.ask.X, c.ask.Y)
+		img, err := p.Draw(ScreenContent{}, c.requested.X, c.requested.Y)
 		if err != nil || img.Bounds().Size() != c.want {
-			t.Errorf("%v: got %v, %v", c.ask, img.Bounds(), err)
+			t.Errorf("%v: got %v, %v", c.requested, img.Bounds(), err)
 		}
 	}
-	long := Screen{Name: strings.Repeat("ü", 5000), State: strings.Repeat("word ", 5000), Address: Labelled{"x", strings.Repeat("x", 5000)}, QR: board(177)}
+	long := ScreenContent{Title: strings.Repeat("ü", 5000), StatusText: strings.Repeat("word ", 5000), Address: LabelledValue{"x", strings.Repeat("x", 5000)}, QR: checkerboard(177)}
 	if _, err := p.Draw(long, 640, 480); err != nil {
 		t.Error(err)
 	}
 }
 
 // A reader needs whole modules and the white border around them.
-func TestTheCodeIsDrawnModuleByModule(t *testing.T) {
+func TestDrawQRCode_DrawsEveryModule(t *testing.T) {
 	img := image.NewRGBA(image.Rect(0, 0, 640, 480))
-	m := board(25)
-	left := drawCode(img, m, 30)
-	side := m.Size() + 2*quiet
+	m := checkerboard(25)
+	left := drawQRCode(img, m, 30)
+	side := m.Size() + 2*qrQuietZone
 	scale := (640 - 30 - left) / side
 	top := (480 - side*scale) / 2
 	if scale < 5 || left+side*scale != 610 {
@@ -106,7 +106,7 @@ func TestTheCodeIsDrawnModuleByModule(t *testing.T) {
 	for y := range side {
 		for x := range side {
 			want := color.RGBA{0xff, 0xff, 0xff, 0xff}
-			if m.Black(x-quiet, y-quiet) {
+			if m.IsBlack(x-qrQuietZone, y-qrQuietZone) {
 				want = color.RGBA{0, 0, 0, 0xff}
 			}
 			for _, at := range []image.Point{{0, 0}, {scale - 1, scale - 1}} {
@@ -118,14 +118,14 @@ func TestTheCodeIsDrawnModuleByModule(t *testing.T) {
 	}
 }
 
-func TestWrap(t *testing.T) {
-	face, err := opentype.NewFace(painter(t).regular, &opentype.FaceOptions{Size: 10, DPI: 72})
+func TestWrapText(t *testing.T) {
+	face, err := opentype.NewFace(newTestPainter(t).regular, &opentype.FaceOptions{Size: 10, DPI: 72})
 	if err != nil {
 		t.Fatal(err)
 	}
 	d := &font.Drawer{Face: face}
 	width := d.MeasureString("three brown")
-	got := wrap(d, "three brown hens  äääääääääääääääääääääääää x", width)
+	got := wrapText(d, "three brown hens  äääääääääääääääääääääääää x", width)
 	if got[0] != "three brown" || got[1] != "hens" || len(got) < 4 || strings.Join(got[2:], "") != strings.Repeat("ä", 25)+"x" && strings.Join(got[2:], " ") == "" {
 		t.Errorf("got %q", got)
 	}
@@ -134,7 +134,7 @@ func TestWrap(t *testing.T) {
 			t.Errorf("%q is wider than the line", line)
 		}
 	}
-	if got := wrap(d, "ab", fixed.I(1)); strings.Join(got, "") != "ab" {
+	if got := wrapText(d, "ab", fixed.I(1)); strings.Join(got, "") != "ab" {
 		t.Errorf("in no room at all: %q", got)
 	}
 }

@@ -6,23 +6,23 @@ import (
 	"unicode/utf8"
 )
 
-// Format is a file system, by the name that people may know.
-type Format string
+// FileSystemType is a file system, by the name that people may know.
+type FileSystemType string
 
 // The formats.
 const (
-	Unknown Format = ""
-	FAT     Format = "FAT"
-	ExFAT   Format = "exFAT"
-	NTFS    Format = "NTFS"
-	Ext4    Format = "ext4" // or its elders
-	HFS     Format = "Mac OS Extended"
-	APFS    Format = "APFS"
-	Locked  Format = "locked" // by BitLocker or LUKS
+	UnknownFileSystem FileSystemType = ""
+	FAT               FileSystemType = "FAT"
+	ExFAT             FileSystemType = "exFAT"
+	NTFS              FileSystemType = "NTFS"
+	Ext4              FileSystemType = "ext4" // or its elders
+	HFS               FileSystemType = "Mac OS Extended"
+	APFS              FileSystemType = "APFS"
+	Encrypted         FileSystemType = "locked" // by BitLocker or LUKS
 )
 
-// mount returns the kernel's name of a format, and the options with which it writes nothing and gives names in UTF-8.
-func (f Format) mount() (kernel, options string) {
+// mountArgs returns the kernel's name of a format, and the options with which it writes nothing and gives names in UTF-8.
+func (f FileSystemType) mountArgs() (kernelType, options string) {
 	switch f {
 	case FAT:
 		return "vfat", "utf8,umask=0077"
@@ -36,39 +36,39 @@ func (f Format) mount() (kernel, options string) {
 	return "", ""
 }
 
-const headSize = 2048
+const headerSize = 2048
 
-// head is what the first bytes of a volume tell.
-type head struct {
-	format        Format
+// volumeHeader is what the first bytes of a volume tell.
+type volumeHeader struct {
+	fsType        FileSystemType
 	serial, label string
 }
 
-// probe goes by the marks that libblkid knows.
-func probe(b [headSize]byte) head {
+// parseVolumeHeader goes by the marks that libblkid knows.
+func parseVolumeHeader(b [headerSize]byte) volumeHeader {
 	at := func(offset, n int) string { return string(b[offset : offset+n]) }
 	switch {
 	case at(3, 8) == "-FVE-FS-", at(0, 6) == "LUKS\xba\xbe":
-		return head{format: Locked}
+		return volumeHeader{fsType: Encrypted}
 	case at(3, 8) == "NTFS    ":
-		return head{NTFS, at(72, 8), ""}
+		return volumeHeader{NTFS, at(72, 8), ""}
 	case at(3, 8) == "EXFAT   ":
-		return head{ExFAT, at(100, 4), ""}
+		return volumeHeader{ExFAT, at(100, 4), ""}
 	case at(82, 5) == "FAT32":
-		return head{FAT, at(67, 4), label(at(71, 11))}
+		return volumeHeader{FAT, at(67, 4), cleanLabel(at(71, 11))}
 	case at(54, 3) == "FAT":
-		return head{FAT, at(39, 4), label(at(43, 11))}
+		return volumeHeader{FAT, at(39, 4), cleanLabel(at(43, 11))}
 	case at(1080, 2) == "\x53\xef":
-		return head{Ext4, at(1128, 16), label(at(1144, 16))}
+		return volumeHeader{Ext4, at(1128, 16), cleanLabel(at(1144, 16))}
 	case at(1024, 2) == "H+", at(1024, 2) == "HX":
-		return head{HFS, at(1128, 8), ""}
+		return volumeHeader{HFS, at(1128, 8), ""}
 	case at(32, 4) == "NXSB":
-		return head{APFS, at(72, 16), ""}
+		return volumeHeader{APFS, at(72, 16), ""}
 	}
-	return head{}
+	return volumeHeader{}
 }
 
-func label(s string) string {
+func cleanLabel(s string) string {
 	s = strings.Trim(s, " \x00")
 	if s == "NO NAME" || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
 		return ""

@@ -10,13 +10,15 @@ import (
 	"redhen/board/ifaddr"
 )
 
-// Lease returns an Address of Config, by gokrazy's dhcp program. Routes by any cable come first.
-func Lease(program, iface string, log *slog.Logger) func(context.Context) error {
-	return func(ctx context.Context) error { return ifaddr.Lease(ctx, log, program, iface, ifaddr.Last) }
+// NewDHCPRunner returns an Address of Config, by gokrazy's dhcp program. Routes by any cable come first.
+func NewDHCPRunner(program, iface string, log *slog.Logger) func(context.Context) error {
+	return func(ctx context.Context) error {
+		return ifaddr.RunDHCP(ctx, log, program, iface, ifaddr.LowestPriority)
+	}
 }
 
-// Cabled reports whether a network cable is in any port and leads somewhere; root is
+// HasEthernetLink reports whether a network cable is in any port and leads somewhere; root is
 // rooted at /.
-func Cabled(root fs.FS) bool {
-	return slices.ContainsFunc(ethernet.Ports(root), func(p ethernet.Port) bool { return p.Plugged })
+func HasEthernetLink(root fs.FS) bool {
+	return slices.ContainsFunc(ethernet.ListPorts(root), func(p ethernet.Port) bool { return p.HasCarrier })
 }

@@ -19,24 +19,24 @@ import (
 // supplicant is a wpa_supplicant that joins one network, and the talk with it
 // (wpa_supplicant's ctrl_interface.doxygen).
 type supplicant struct {
-	child   *subprocess.Child
-	events  net.Conn // what happens comes here
-	refused atomic.Bool
-	joined  atomic.Bool
+	child       *subprocess.Child
+	controlConn net.Conn // what happens comes here
+	authFailed  atomic.Bool
+	joined      atomic.Bool
 }
 
-// there reports whether the program is on this machine.
-func (h Helper) there() bool {
+// isInstalled reports whether the program is on this machine.
+func (h SupplicantConfig) isInstalled() bool {
 	st, err := os.Stat(h.Program)
 	return h.Program != "" && err == nil && st.Mode().IsRegular()
 }
 
-// startPatience is how long the program may take until it can be talked with.
-const startPatience = 10 * time.Second
+// supplicantStartTimeout is how long the program may take until it can be talked with.
+const supplicantStartTimeout = 10 * time.Second
 
 // start has the program join a network.
-func (h Helper) start(log *slog.Logger, iface string, n Network, country string) (*supplicant, error) {
-	text, err := settings(filepath.Join(h.Dir, "ctl"), n, country)
+func (h SupplicantConfig) start(log *slog.Logger, iface string, n Network, country string) (*supplicant, error) {
+	text, err := renderSupplicantConfig(filepath.Join(h.Dir, "ctl"), n, country)
 	if err != nil {
 		return nil, err
 	}
@@ -59,88 +59,88 @@ func (h Helper) start(log *slog.Logger, iface string, n Network, country string)
 		c.Stop()
 		return nil, err
 	}
-	go s.listen() // ends with stop
+	go s.readEvents() // ends with stop
 	return s, nil
 }
 
 // attach asks for what happens to be told.
-func (s *supplicant) attach(socket, own string) error {
+func (s *supplicant) attach(socket, localSocket string) error {
 	var err error
-	for end := time.Now().Add(startPatience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(supplicantStartTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		select {
-		case <-s.child.Ended():
+		case <-s.child.Exited():
 			return errors.New("wpa_supplicant ended at once")
 		default:
 		}
-		os.Remove(own) // of one that was killed
-		s.events, err = net.DialUnix("unixgram", &net.UnixAddr{Name: own, Net: "unixgram"}, &net.UnixAddr{Name: socket, Net: "unixgram"})
+		os.Remove(localSocket) // of one that was killed
+		s.controlConn, err = net.DialUnix("unixgram", &net.UnixAddr{Name: localSocket, Net: "unixgram"}, &net.UnixAddr{Name: socket, Net: "unixgram"})
 		if err != nil {
 			continue
 		}
 		for _, command := range []string{"ATTACH", "STATUS"} { // it may have joined already
-			if _, err = s.events.Write([]byte(command)); err != nil {
+			if _, err = s.controlConn.Write([]byte(command)); err != nil {
 				break
 			}
 		}
 		if err == nil {
 			return nil
 		}
-		s.events.Close()
+		s.controlConn.Close()
 	}
 	return fmt.Errorf("talk with wpa_supplicant: %w", err)
 }
 
-// listen notes what happens, until the talk ends.
-func (s *supplicant) listen() {
+// readEvents notes what happens, until the talk ends.
+func (s *supplicant) readEvents() {
 	b := make([]byte, 8<<10)
 	for {
-		n, err := s.events.Read(b)
+		n, err := s.controlConn.Read(b)
 		if err != nil {
 			return
 		}
-		s.note(string(b[:n]))
+		s.handleMessage(string(b[:n]))
 	}
 }
 
-// note understands one message: an event, or the answer to STATUS.
-func (s *supplicant) note(message string) {
+// handleMessage understands one message: an event, or the answer to STATUS.
+func (s *supplicant) handleMessage(message string) {
 	if strings.HasPrefix(message, "<") {
 		if _, rest, ok := strings.Cut(message, ">"); ok {
 			message = rest
 		}
 	}
-	switch word, rest, _ := strings.Cut(message, " "); {
-	case word == "CTRL-EVENT-CONNECTED":
+	switch event, rest, _ := strings.Cut(message, " "); {
+	case event == "CTRL-EVENT-CONNECTED":
 		s.joined.Store(true)
-		s.refused.Store(false)
-	case word == "CTRL-EVENT-DISCONNECTED":
+		s.authFailed.Store(false)
+	case event == "CTRL-EVENT-DISCONNECTED":
 		s.joined.Store(false)
-	case word == "CTRL-EVENT-SSID-TEMP-DISABLED": // it tried, and will only after a while again
-		s.refused.Store(strings.Contains(rest, "auth_failures="))
+	case event == "CTRL-EVENT-SSID-TEMP-DISABLED": // it tried, and will only after a while again
+		s.authFailed.Store(strings.Contains(rest, "auth_failures="))
 	case strings.Contains("\n"+message, "\nwpa_state=COMPLETED\n"):
 		s.joined.Store(true)
 	}
 }
 
 // state reports whether the network is joined, and whether it lets nobody in.
-func (s *supplicant) state() (joined, refused bool) {
+func (s *supplicant) state() (joined, authFailed bool) {
 	select {
-	case <-s.child.Ended():
+	case <-s.child.Exited():
 		return false, false
 	default:
-		return s.joined.Load(), s.refused.Load()
+		return s.joined.Load(), s.authFailed.Load()
 	}
 }
 
 func (s *supplicant) stop() {
 	s.child.Stop()
-	s.events.Close()
+	s.controlConn.Close()
 }
 
-// settings is the file that tells the program what to join. What an attacker may have
+// renderSupplicantConfig is the file that tells the program what to join. What an attacker may have
 // chosen, the name, stands there in hex.
-func settings(socket string, n Network, country string) ([]byte, error) {
-	key, err := n.Key()
+func renderSupplicantConfig(socket string, n Network, country string) ([]byte, error) {
+	key, err := n.PairwiseMasterKey()
 	if err != nil {
 		return nil, err
 	}

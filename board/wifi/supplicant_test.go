@@ -13,43 +13,43 @@ import (
 
 // What stands in the settings is what the network's owner wrote, and nobody's name can
 // add a line.
-func TestSettingsOfTheSupplicant(t *testing.T) {
-	ready := strings.Repeat("0a", 32)
+func TestRenderSupplicantConfig(t *testing.T) {
+	pmk := strings.Repeat("0a", 32)
 	for _, c := range []struct {
-		n        Network
-		has, not []string
+		n              Network
+		want, unwanted []string
 	}{
 		{Network{SSID: "Café\"\n}"}, []string{"ssid=436166c3a9220a7d\n", "key_mgmt=NONE\n"}, []string{"psk", "Caf"}},
 		{Network{SSID: "IEEE", Passphrase: `pass"word`}, []string{"ssid=49454545\n", "SAE", "sae_password=\"pass\"word\"\n"}, []string{"NONE"}},
-		{Network{SSID: "IEEE", PMK: ready}, []string{"psk=" + ready + "\n", "key_mgmt=WPA-PSK WPA-PSK-SHA256\n"}, []string{"SAE", "sae_password", "NONE"}},
+		{Network{SSID: "IEEE", PMK: pmk}, []string{"psk=" + pmk + "\n", "key_mgmt=WPA-PSK WPA-PSK-SHA256\n"}, []string{"SAE", "sae_password", "NONE"}},
 	} {
-		b, err := settings("/run/x", c.n, "DE")
+		b, err := renderSupplicantConfig("/run/x", c.n, "DE")
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, text := range append(c.has, "country=DE\n", "ctrl_interface=/run/x\n") {
+		for _, text := range append(c.want, "country=DE\n", "ctrl_interface=/run/x\n") {
 			if !strings.Contains(string(b), text) {
 				t.Errorf("%q: no %q in\n%s", c.n.SSID, text, b)
 			}
 		}
-		for _, text := range c.not {
+		for _, text := range c.unwanted {
 			if strings.Contains(string(b), text) {
 				t.Errorf("%q: %q in\n%s", c.n.SSID, text, b)
 			}
 		}
 	}
 	for _, bad := range []Network{{SSID: "x", Passphrase: "pass\nword"}, {SSID: "x", PMK: "0a"}} {
-		if b, err := settings("/run/x", bad, ""); err == nil {
+		if b, err := renderSupplicantConfig("/run/x", bad, ""); err == nil {
 			t.Errorf("%+v taken: %s", bad, b)
 		}
 	}
 }
 
-func TestWhatTheSupplicantSays(t *testing.T) {
+func TestSupplicant_HandleMessage(t *testing.T) {
 	var s supplicant
 	for _, c := range []struct {
-		message         string
-		joined, refused bool
+		message            string
+		joined, authFailed bool
 	}{
 		{"OK\n", false, false},
 		{"wpa_state=SCANNING\naddress=02:00:00:00:00:00\n", false, false},
@@ -60,20 +60,20 @@ func TestWhatTheSupplicantSays(t *testing.T) {
 		{"bssid=02:00\nwpa_state=COMPLETED\nip_address=10.0.0.2\n", true, false},
 		{"<3>CTRL-EVENT-CONN", true, false}, {"<", true, false}, {"", true, false},
 	} {
-		s.note(c.message)
-		if s.joined.Load() != c.joined || s.refused.Load() != c.refused {
-			t.Errorf("after %q: joined %t, refused %t", c.message, s.joined.Load(), s.refused.Load())
+		s.handleMessage(c.message)
+		if s.joined.Load() != c.joined || s.authFailed.Load() != c.authFailed {
+			t.Errorf("after %q: joined %t, refused %t", c.message, s.joined.Load(), s.authFailed.Load())
 		}
 	}
 }
 
 func FuzzNote(f *testing.F) {
 	f.Add("<3>CTRL-EVENT-CONNECTED - x")
-	f.Fuzz(func(t *testing.T, message string) { new(supplicant).note(message) }) // it must not panic
+	f.Fuzz(func(t *testing.T, message string) { new(supplicant).handleMessage(message) }) // it must not panic
 }
 
-// sham is a program in place of wpa_supplicant: it says that it runs, no more.
-func sham(t *testing.T) Helper {
+// fakeSupplicantConfig is a program in place of wpa_supplicant: it says that it runs, no more.
+func fakeSupplicantConfig(t *testing.T) SupplicantConfig {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "wifi") // a socket's path is short
 	if err != nil {
@@ -84,16 +84,16 @@ func sham(t *testing.T) Helper {
 	if err := os.WriteFile(program, []byte("#!/bin/sh\nexec sleep 600\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	return Helper{Program: program, Dir: filepath.Join(dir, "run")}
+	return SupplicantConfig{Program: program, Dir: filepath.Join(dir, "run")}
 }
 
 // The talk with the program: it is asked for events, which become the state, until it ends.
-func TestTalkWithTheSupplicant(t *testing.T) {
-	h := sham(t)
-	if !h.there() || (Helper{}).there() || (Helper{Program: h.Dir}).there() {
+func TestSupplicant_FollowsControlSocketEvents(t *testing.T) {
+	h := fakeSupplicantConfig(t)
+	if !h.isInstalled() || (SupplicantConfig{}).isInstalled() || (SupplicantConfig{Program: h.Dir}).isInstalled() {
 		t.Error("a program is there that is not, or the other way round")
 	}
-	came := make(chan string, 10)
+	commands := make(chan string, 10)
 	go func() { // ends with the socket
 		socket := filepath.Join(h.Dir, "ctl", "wlan9")
 		for range 500 {
@@ -105,7 +105,7 @@ func TestTalkWithTheSupplicant(t *testing.T) {
 		os.MkdirAll(filepath.Dir(socket), 0o700)
 		l, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
 		if err != nil {
-			came <- err.Error()
+			commands <- err.Error()
 			return
 		}
 		defer l.Close()
@@ -113,10 +113,10 @@ func TestTalkWithTheSupplicant(t *testing.T) {
 		for range 2 {
 			n, from, err := l.ReadFromUnix(b)
 			if err != nil {
-				came <- err.Error()
+				commands <- err.Error()
 				return
 			}
-			came <- string(b[:n])
+			commands <- string(b[:n])
 			l.WriteToUnix([]byte("<3>CTRL-EVENT-CONNECTED - x"), from)
 		}
 	}()
@@ -124,10 +124,10 @@ func TestTalkWithTheSupplicant(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := <-came + " " + <-came; got != "ATTACH STATUS" {
+	if got := <-commands + " " + <-commands; got != "ATTACH STATUS" {
 		t.Errorf("asked %q", got)
 	}
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		if joined, _ := s.state(); joined {
 			break
 		}
@@ -141,8 +141,8 @@ func TestTalkWithTheSupplicant(t *testing.T) {
 	}
 }
 
-func TestASupplicantThatEndsAtOnce(t *testing.T) {
-	h := sham(t)
+func TestSupplicant_StartFailsIfProgramExits(t *testing.T) {
+	h := fakeSupplicantConfig(t)
 	if err := os.WriteFile(h.Program, []byte("#!/bin/sh\nexit 1\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -152,10 +152,10 @@ func TestASupplicantThatEndsAtOnce(t *testing.T) {
 	}
 }
 
-func TestCabled(t *testing.T) {
-	net := func(name, carrier string, also ...string) fstest.MapFS {
+func TestHasEthernetLink(t *testing.T) {
+	net := func(name, carrier string, subdirs ...string) fstest.MapFS {
 		m := fstest.MapFS{"sys/class/net/" + name + "/carrier": {Data: []byte(carrier)}}
-		for _, a := range also {
+		for _, a := range subdirs {
 			m["sys/class/net/"+name+"/"+a] = &fstest.MapFile{Mode: fs.ModeDir}
 		}
 		return m
@@ -170,7 +170,7 @@ func TestCabled(t *testing.T) {
 		{net("lo", "1\n"), false},
 		{fstest.MapFS{}, false},
 	} {
-		if got := Cabled(c.root); got != c.want {
+		if got := HasEthernetLink(c.root); got != c.want {
 			t.Errorf("%v: %t", c.root, got)
 		}
 	}

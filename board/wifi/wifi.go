@@ -25,11 +25,11 @@ type Network struct {
 	Country    string // two capital letters; empty: not known
 }
 
-// Open reports whether the network has no key.
-func (n Network) Open() bool { return n.Passphrase == "" && n.PMK == "" }
+// IsOpen reports whether the network has no key.
+func (n Network) IsOpen() bool { return n.Passphrase == "" && n.PMK == "" }
 
-// Key returns the pairwise master key (IEEE 802.11i, H.4), nil for an open network.
-func (n Network) Key() ([]byte, error) {
+// PairwiseMasterKey returns the pairwise master key (IEEE 802.11i, H.4), nil for an open network.
+func (n Network) PairwiseMasterKey() ([]byte, error) {
 	switch {
 	case n.PMK != "":
 		key, err := hex.DecodeString(n.PMK)
@@ -43,72 +43,72 @@ func (n Network) Key() ([]byte, error) {
 	return nil, nil
 }
 
-// Lock is how a network that is seen is locked.
-type Lock uint8
+// Security is how a network that is seen is locked.
+type Security uint8
 
 // Kinds of locks.
 const (
-	Unlocked Lock = iota
-	WPA2          // with a password; WPA2 and WPA3 side by side count as WPA2
-	WPA3          // with a password, by a handshake that only the newest radios do
-	Company       // with a user name, too
+	SecurityOpen       Security = iota
+	SecurityWPA2                // with a password; WPA2 and WPA3 side by side count as WPA2
+	SecurityWPA3                // with a password, by a handshake that only the newest radios do
+	SecurityEnterprise          // with a user name, too
 )
 
-// Seen is a network in reach.
-type Seen struct {
-	SSID   string
-	Lock   Lock
-	Signal int // hundredths of dBm: -4000 is near, -8500 far
+// ScanResult is a network in reach.
+type ScanResult struct {
+	SSID     string
+	Security Security
+	Signal   int // hundredths of dBm: -4000 is near, -8500 far
 }
 
 // Link is what the radio is joined to.
 type Link struct {
-	SSID    string // empty: nothing
-	Signal  int    // as in Seen
-	Refused bool   // what Join began has come to nothing: most often the key is wrong
+	SSID       string // empty: nothing
+	Signal     int    // as in Seen
+	AuthFailed bool   // what Join began has come to nothing: most often the key is wrong
 }
 
-// Radio is a Wi-Fi interface; what it cannot do it refuses with ErrCannot.
+// Radio is a Wi-Fi interface; what it cannot do it refuses with ErrUnsupportedHandshake.
 type Radio interface {
 	// Scan looks around; it may take some seconds.
-	Scan(ctx context.Context) ([]Seen, error)
+	Scan(ctx context.Context) ([]ScanResult, error)
 	// Join begins to join a network that is locked so. Link tells when it has.
-	Join(n Network, lock Lock) error
+	Join(n Network, security Security) error
 	// Leave ends what Join began.
 	Leave() error
 	Link() (Link, error)
 	SetCountry(code string) error
 }
 
-// ErrCannot says that neither the radio nor a program that is here can do the handshake.
-var ErrCannot = errors.New("the radio needs help that is not here")
+// ErrUnsupportedHandshake says that neither the radio nor a program that is here can do the handshake.
+var ErrUnsupportedHandshake = errors.New("the radio needs help that is not here")
 
 // ErrNoFirmware says that the board has a radio, which does not start.
 var ErrNoFirmware = errors.New("the radio has no firmware")
 
-// Trouble says why a known network is not joined, for those who have sentences for it.
-type Trouble string
+// JoinFailure says why a known network is not joined, for those who have sentences for it.
+type JoinFailure string
 
 // The troubles.
 const (
-	None       Trouble = ""
-	Absent     Trouble = "absent"      // it is not in reach
-	Refused    Trouble = "refused"     // it does not let the box in: most often the password is wrong
-	TooNew     Trouble = "too-new"     // WPA3 only, and nothing here can do that
-	ForPeople  Trouble = "for-people"  // it asks for a user name
-	NoPassword Trouble = "no-password" // WPA3 only, and of the password only the key is known that WPA2 makes of it
-	Unable     Trouble = "unable"      // the radio cannot do that by itself
-	RefusedNew Trouble = "refused-new" // WPA3 only: the password is wrong, or the router wants a later kind than the radio has
-	NoFirmware Trouble = "no-firmware" // the radio does not start; of no network in particular
+	NoFailure                   JoinFailure = ""
+	FailureNotInRange           JoinFailure = "absent"      // it is not in reach
+	FailureRejected             JoinFailure = "refused"     // it does not let the box in: most often the password is wrong
+	FailureWPA3Unsupported      JoinFailure = "too-new"     // WPA3 only, and nothing here can do that
+	FailureEnterpriseNetwork    JoinFailure = "for-people"  // it asks for a user name
+	FailureWPA3NeedsPassphrase  JoinFailure = "no-password" // WPA3 only, and of the password only the key is known that WPA2 makes of it
+	FailureHandshakeUnsupported JoinFailure = "unable"      // the radio cannot do that by itself
+	FailureWPA3Rejected         JoinFailure = "refused-new" // WPA3 only: the password is wrong, or the router wants a later kind than the radio has
+	FailureNoFirmware           JoinFailure = "no-firmware" // the radio does not start; of no network in particular
 )
 
 // State is how it stands.
 type State struct {
-	Link    Link
-	Trouble Trouble // while Link is empty: with Network
-	Network string  // the one that was tried last
-	Seen    []Seen  // in reach, the nearest first, each once
-	Setup   string  // name of the box's own network, while that is open
+	Link            Link
+	Failure         JoinFailure  // while Link is empty: with Network
+	Network         string       // the one that was tried last
+	VisibleNetworks []ScanResult // in reach, the nearest first, each once
+	HotspotSSID     string       // name of the box's own network, while that is open
 }
 
 // Hotspot is the network that a box opens itself.
@@ -116,6 +116,6 @@ type Hotspot interface {
 	Name() string
 	// Run has it open until ctx ends.
 	Run(ctx context.Context) error
-	// Guests is how many are on it.
-	Guests() int
+	// NumClients is how many are on it.
+	NumClients() int
 }

@@ -13,102 +13,102 @@ import (
 	"time"
 )
 
-// air is a radio with networks around it.
-type air struct {
-	mu      sync.Mutex // guards what follows
-	seen    []Seen
-	keys    map[string]string // the right key of a network, in hex; "" = open
-	hidden  []string          // in reach, and not seen
-	joined  string
-	tries   []string
-	country []string
-	cannot  bool
-	broken  error // of Scan and Link
-	flaky   bool  // a link stands for a moment with any key
-	says    bool  // it says when a key is wrong
-	refused bool
+// fakeRadio is a radio with networks around it.
+type fakeRadio struct {
+	mu                     sync.Mutex // guards what follows
+	visible                []ScanResult
+	keys                   map[string]string // the right key of a network, in hex; "" = open
+	hidden                 []string          // in reach, and not seen
+	joined                 string
+	joinAttempts           []string
+	countriesSet           []string
+	noHandshakeSupport     bool
+	err                    error // of Scan and Link
+	linksBrieflyOnWrongKey bool  // a link stands for a moment with any key
+	reportsWrongKey        bool  // it says when a key is wrong
+	authFailed             bool
 }
 
-func (a *air) Scan(context.Context) ([]Seen, error) {
+func (a *fakeRadio) Scan(context.Context) ([]ScanResult, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.Clone(a.seen), a.broken
+	return slices.Clone(a.visible), a.err
 }
 
-func (a *air) Join(n Network, lock Lock) error {
-	key, err := n.Key()
+func (a *fakeRadio) Join(n Network, security Security) error {
+	key, err := n.PairwiseMasterKey()
 	if err != nil {
 		return err
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	ssid := n.SSID
-	a.refused = false
-	a.tries = append(a.tries, ssid)
-	if a.cannot && key != nil {
-		return ErrCannot
+	a.authFailed = false
+	a.joinAttempts = append(a.joinAttempts, ssid)
+	if a.noHandshakeSupport && key != nil {
+		return ErrUnsupportedHandshake
 	}
-	near := slices.Contains(a.hidden, ssid) || slices.ContainsFunc(a.seen, func(s Seen) bool { return s.SSID == ssid })
-	right, known := a.keys[ssid]
+	inRange := slices.Contains(a.hidden, ssid) || slices.ContainsFunc(a.visible, func(s ScanResult) bool { return s.SSID == ssid })
+	correctKey, known := a.keys[ssid]
 	switch {
-	case near && known && right == hex.EncodeToString(key):
+	case inRange && known && correctKey == hex.EncodeToString(key):
 		a.joined = ssid
-	case a.says:
-		a.refused = true
-	case a.flaky:
+	case a.reportsWrongKey:
+		a.authFailed = true
+	case a.linksBrieflyOnWrongKey:
 		a.joined = ssid
-		time.AfterFunc(time.Second, func() { a.set(func() { a.joined = "" }) })
+		time.AfterFunc(time.Second, func() { a.withLock(func() { a.joined = "" }) })
 	}
 	return nil
 }
 
-func (a *air) Leave() error {
-	a.set(func() { a.joined = "" })
+func (a *fakeRadio) Leave() error {
+	a.withLock(func() { a.joined = "" })
 	return nil
 }
 
-func (a *air) Link() (Link, error) {
+func (a *fakeRadio) Link() (Link, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return Link{SSID: a.joined, Signal: -5000, Refused: a.refused}, a.broken
+	return Link{SSID: a.joined, Signal: -5000, AuthFailed: a.authFailed}, a.err
 }
 
-func (a *air) SetCountry(code string) error {
-	a.set(func() { a.country = append(a.country, code) })
+func (a *fakeRadio) SetCountry(code string) error {
+	a.withLock(func() { a.countriesSet = append(a.countriesSet, code) })
 	return nil
 }
 
-func (a *air) set(fn func()) {
+func (a *fakeRadio) withLock(fn func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	fn()
 }
 
-func (a *air) tried() int {
+func (a *fakeRadio) numJoinAttempts() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.tries)
+	return len(a.joinAttempts)
 }
 
-// key is that of a passphrase, in hex.
-func key(t *testing.T, n Network) string {
+// hexKey is that of a passphrase, in hex.
+func hexKey(t *testing.T, n Network) string {
 	t.Helper()
-	k, err := n.Key()
+	pmk, err := n.PairwiseMasterKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return hex.EncodeToString(k)
+	return hex.EncodeToString(pmk)
 }
 
-// keep runs a test with a Keeper that knows the networks.
-func keep(t *testing.T, networks []Network, a Radio, fn func(t *testing.T, k *Keeper)) {
+// runWithManager runs a test with a Keeper that knows the networks.
+func runWithManager(t *testing.T, networks []Network, a Radio, fn func(t *testing.T, m *Manager)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		k := New(Config{Radio: a, Networks: func() []Network { return networks }, Country: func() string { return "DE" }})
+		m := New(Config{Radio: a, Networks: func() []Network { return networks }, Country: func() string { return "DE" }})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
-		go func() { done <- k.Run(ctx) }()
-		fn(t, k)
+		go func() { done <- m.Run(ctx) }()
+		fn(t, m)
 		cancel()
 		if err := <-done; err != nil {
 			t.Error(err)
@@ -116,156 +116,156 @@ func keep(t *testing.T, networks []Network, a Radio, fn func(t *testing.T, k *Ke
 	})
 }
 
-// after lets time pass, and checks the state.
-func after(t *testing.T, k *Keeper, d time.Duration, joined string, trouble Trouble) {
+// expectStateAfter lets time pass, and checks the state.
+func expectStateAfter(t *testing.T, m *Manager, d time.Duration, joined string, failure JoinFailure) {
 	t.Helper()
 	time.Sleep(d)
 	synctest.Wait()
-	if s := k.State(); s.Link.SSID != joined || s.Trouble != trouble {
-		t.Errorf("after %v: %+v, want %q, trouble %q", d, s, joined, trouble)
+	if s := m.State(); s.Link.SSID != joined || s.Failure != failure {
+		t.Errorf("after %v: %+v, want %q, trouble %q", d, s, joined, failure)
 	}
 }
 
-func homeAndCafe() []Network {
+func homeAndCafeNetworks() []Network {
 	return []Network{{SSID: "Home", Passphrase: "correct horse", Country: "GB"}, {SSID: "Café"}}
 }
 
 // The vectors of IEEE 802.11i, H.4.3, and a key that is ready.
-func TestKeys(t *testing.T) {
-	ready := strings.Repeat("0a", 32)
+func TestNetwork_PairwiseMasterKey(t *testing.T) {
+	pmk := strings.Repeat("0a", 32)
 	for want, n := range map[string]Network{
 		"f42c6fc52df0ebef9ebb4b90b38a5f902e83fe1b135a70e23aed762e9710a12e": {SSID: "IEEE", Passphrase: "password"},
 		"0dc0d6eb90555ed6419756b9a15ec3e3209b63df707dd508d14581f8982721af": {SSID: "ThisIsASSID", Passphrase: "ThisIsAPassword"},
-		ready: {SSID: "IEEE", PMK: ready},
-		"":    {SSID: "open"},
+		pmk: {SSID: "IEEE", PMK: pmk},
+		"":  {SSID: "open"},
 	} {
-		if got := key(t, n); got != want {
+		if got := hexKey(t, n); got != want {
 			t.Errorf("%s: got %s, want %s", n.SSID, got, want)
 		}
 	}
 	for _, bad := range []string{"0a", strings.Repeat("xy", 32)} {
-		if k, err := (Network{SSID: "x", PMK: bad}).Key(); err == nil || k != nil {
+		if got, err := (Network{SSID: "x", PMK: bad}).PairwiseMasterKey(); err == nil || got != nil {
 			t.Errorf("%q taken", bad)
 		}
 	}
 }
 
-func TestTheBestKnownNetworkIsJoined(t *testing.T) {
-	home := homeAndCafe()[0]
-	a := &air{seen: []Seen{{"Café", Unlocked, -4000}, {"Home", WPA2, -7000}, {"Other", Unlocked, -3000}}, keys: map[string]string{"Home": key(t, home), "Café": ""}}
-	keep(t, homeAndCafe(), a, func(t *testing.T, k *Keeper) {
-		after(t, k, 10*time.Second, "Home", None)
+func TestManager_JoinsBestKnownNetwork(t *testing.T) {
+	home := homeAndCafeNetworks()[0]
+	a := &fakeRadio{visible: []ScanResult{{"Café", SecurityOpen, -4000}, {"Home", SecurityWPA2, -7000}, {"Other", SecurityOpen, -3000}}, keys: map[string]string{"Home": hexKey(t, home), "Café": ""}}
+	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
+		expectStateAfter(t, m, 10*time.Second, "Home", NoFailure)
 		time.Sleep(time.Hour)
-		if a.tried() != 1 || fmt.Sprint(a.country) != "[DE]" {
-			t.Errorf("tried %q, country %q", a.tries, a.country)
+		if a.numJoinAttempts() != 1 || fmt.Sprint(a.countriesSet) != "[DE]" {
+			t.Errorf("tried %q, country %q", a.joinAttempts, a.countriesSet)
 		}
 	})
 }
 
 // A network that goes away is looked for, another is taken meanwhile, and the link is
 // left alone while it stands.
-func TestAwayAndBack(t *testing.T) {
-	home := homeAndCafe()[0]
-	a := &air{seen: []Seen{{"Home", WPA2, -7000}}, keys: map[string]string{"Home": key(t, home), "Café": ""}}
-	keep(t, homeAndCafe(), a, func(t *testing.T, k *Keeper) {
-		after(t, k, 10*time.Second, "Home", None)
-		a.set(func() { a.seen, a.joined = nil, "" })
-		after(t, k, time.Minute, "", Absent)
-		a.set(func() { a.seen = []Seen{{"Café", Unlocked, -4000}} })
-		after(t, k, time.Minute, "Café", None)
-		a.set(func() { a.seen = append(a.seen, Seen{"Home", WPA2, -6000}) })
-		after(t, k, time.Hour, "Café", None)
-		a.set(func() { a.joined = "" })
-		after(t, k, time.Minute, "Home", None)
+func TestManager_ReconnectsAfterOutage(t *testing.T) {
+	home := homeAndCafeNetworks()[0]
+	a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA2, -7000}}, keys: map[string]string{"Home": hexKey(t, home), "Café": ""}}
+	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
+		expectStateAfter(t, m, 10*time.Second, "Home", NoFailure)
+		a.withLock(func() { a.visible, a.joined = nil, "" })
+		expectStateAfter(t, m, time.Minute, "", FailureNotInRange)
+		a.withLock(func() { a.visible = []ScanResult{{"Café", SecurityOpen, -4000}} })
+		expectStateAfter(t, m, time.Minute, "Café", NoFailure)
+		a.withLock(func() { a.visible = append(a.visible, ScanResult{"Home", SecurityWPA2, -6000}) })
+		expectStateAfter(t, m, time.Hour, "Café", NoFailure)
+		a.withLock(func() { a.joined = "" })
+		expectStateAfter(t, m, time.Minute, "Home", NoFailure)
 	})
 }
 
 // A wrong password keeps the box from nothing else, and is not tried again and again.
-func TestAWrongPassword(t *testing.T) {
+func TestManager_BacksOffOnWrongPassword(t *testing.T) {
 	for _, flaky := range []bool{false, true} {
-		a := &air{seen: []Seen{{"Home", WPA2, -7000}}, keys: map[string]string{"Home": "another", "Café": ""}, flaky: flaky}
-		keep(t, homeAndCafe(), a, func(t *testing.T, k *Keeper) {
-			after(t, k, time.Minute, "", Refused)
-			if got := k.State().Network; got != "Home" {
+		a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA2, -7000}}, keys: map[string]string{"Home": "another", "Café": ""}, linksBrieflyOnWrongKey: flaky}
+		runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
+			expectStateAfter(t, m, time.Minute, "", FailureRejected)
+			if got := m.State().Network; got != "Home" {
 				t.Errorf("the network in trouble is %q", got)
 			}
 			time.Sleep(time.Hour)
-			if n := a.tried(); n < 10 || n > 20 {
+			if n := a.numJoinAttempts(); n < 10 || n > 20 {
 				t.Errorf("tried %d times in an hour", n)
 			}
-			a.set(func() { a.seen = append(a.seen, Seen{"Café", Unlocked, -4000}) })
-			after(t, k, time.Minute, "Café", None)
+			a.withLock(func() { a.visible = append(a.visible, ScanResult{"Café", SecurityOpen, -4000}) })
+			expectStateAfter(t, m, time.Minute, "Café", NoFailure)
 		})
 	}
 }
 
 // What somebody sets up under the name of a known network gets no box without the key.
-func TestAnEvilTwinWithoutAKeyIsNotJoined(t *testing.T) {
-	a := &air{seen: []Seen{{"Home", Unlocked, -3000}}, keys: map[string]string{"Home": ""}}
-	keep(t, homeAndCafe(), a, func(t *testing.T, k *Keeper) {
-		after(t, k, 10*time.Minute, "", Refused)
-		if a.tried() != 0 {
-			t.Errorf("tried %q", a.tries)
+func TestManager_IgnoresOpenEvilTwin(t *testing.T) {
+	a := &fakeRadio{visible: []ScanResult{{"Home", SecurityOpen, -3000}}, keys: map[string]string{"Home": ""}}
+	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
+		expectStateAfter(t, m, 10*time.Minute, "", FailureRejected)
+		if a.numJoinAttempts() != 0 {
+			t.Errorf("tried %q", a.joinAttempts)
 		}
 	})
 }
 
 // Rule: where WPA3 fails, the password alone is not blamed.
-func TestWPA3ThatRefuses(t *testing.T) {
-	keep(t, homeAndCafe(), &air{seen: []Seen{{"Home", WPA3, -7000}}}, func(t *testing.T, k *Keeper) {
-		after(t, k, time.Minute, "", RefusedNew)
+func TestManager_ReportsWPA3Rejection(t *testing.T) {
+	runWithManager(t, homeAndCafeNetworks(), &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA3, -7000}}}, func(t *testing.T, m *Manager) {
+		expectStateAfter(t, m, time.Minute, "", FailureWPA3Rejected)
 	})
 }
 
-func TestLocksThatAreBeyondUs(t *testing.T) {
-	for lock, want := range map[Lock]Trouble{WPA3: TooNew, Company: ForPeople} {
-		a := &air{seen: []Seen{{"Home", lock, -7000}}, cannot: true}
-		keep(t, homeAndCafe(), a, func(t *testing.T, k *Keeper) {
-			after(t, k, time.Minute, "", want)
-			if (a.tried() != 0) != (lock == WPA3) {
-				t.Errorf("lock %d: tried %q", lock, a.tries)
+func TestManager_ReportsUnsupportedSecurity(t *testing.T) {
+	for security, want := range map[Security]JoinFailure{SecurityWPA3: FailureWPA3Unsupported, SecurityEnterprise: FailureEnterpriseNetwork} {
+		a := &fakeRadio{visible: []ScanResult{{"Home", security, -7000}}, noHandshakeSupport: true}
+		runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
+			expectStateAfter(t, m, time.Minute, "", want)
+			if (a.numJoinAttempts() != 0) != (security == SecurityWPA3) {
+				t.Errorf("lock %d: tried %q", security, a.joinAttempts)
 			}
 		})
 	}
-	home := homeAndCafe()[0]
-	a := &air{seen: []Seen{{"Home", WPA3, -5000}, {"Home", WPA2, -7000}}, keys: map[string]string{"Home": key(t, home)}, cannot: true}
-	keep(t, homeAndCafe(), a, func(t *testing.T, k *Keeper) {
-		after(t, k, time.Minute, "", Unable)
-		a.set(func() { a.cannot = false }) // the same network, by another radio
-		after(t, k, time.Minute, "Home", None)
+	home := homeAndCafeNetworks()[0]
+	a := &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA3, -5000}, {"Home", SecurityWPA2, -7000}}, keys: map[string]string{"Home": hexKey(t, home)}, noHandshakeSupport: true}
+	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
+		expectStateAfter(t, m, time.Minute, "", FailureHandshakeUnsupported)
+		a.withLock(func() { a.noHandshakeSupport = false }) // the same network, by another radio
+		expectStateAfter(t, m, time.Minute, "Home", NoFailure)
 	})
-	a = &air{seen: []Seen{{"Café", WPA2, -5000}}} // it has a password now
-	keep(t, homeAndCafe(), a, func(t *testing.T, k *Keeper) { after(t, k, time.Minute, "", Refused) })
+	a = &fakeRadio{visible: []ScanResult{{"Café", SecurityWPA2, -5000}}} // it has a password now
+	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) { expectStateAfter(t, m, time.Minute, "", FailureRejected) })
 }
 
-func TestHiddenNetworksAreTriedLast(t *testing.T) {
+func TestManager_TriesHiddenNetworksLast(t *testing.T) {
 	list := []Network{{SSID: "Secret", Passphrase: "correct horse", Hidden: true}, {SSID: "Café"}}
-	a := &air{seen: []Seen{{"Café", Unlocked, -4000}}, keys: map[string]string{"Café": "closed"}, hidden: []string{"Secret"}}
-	a.keys["Secret"] = key(t, list[0])
-	keep(t, list, a, func(t *testing.T, k *Keeper) {
-		after(t, k, time.Minute, "Secret", None)
-		if fmt.Sprint(a.tries) != "[Café Secret]" {
-			t.Errorf("tried %q", a.tries)
+	a := &fakeRadio{visible: []ScanResult{{"Café", SecurityOpen, -4000}}, keys: map[string]string{"Café": "closed"}, hidden: []string{"Secret"}}
+	a.keys["Secret"] = hexKey(t, list[0])
+	runWithManager(t, list, a, func(t *testing.T, m *Manager) {
+		expectStateAfter(t, m, time.Minute, "Secret", NoFailure)
+		if fmt.Sprint(a.joinAttempts) != "[Café Secret]" {
+			t.Errorf("tried %q", a.joinAttempts)
 		}
-		a.set(func() { a.hidden, a.joined = nil, "" })
-		after(t, k, 5*time.Minute, "", Absent)
+		a.withLock(func() { a.hidden, a.joined = nil, "" })
+		expectStateAfter(t, m, 5*time.Minute, "", FailureNotInRange)
 	})
 }
 
-func TestWithoutNetworksOrARadioThatAnswers(t *testing.T) {
-	a := &air{seen: []Seen{{"Other", Unlocked, -3000}}}
-	keep(t, nil, a, func(t *testing.T, k *Keeper) {
-		after(t, k, time.Hour, "", None)
-		if a.tried() != 0 || k.State().Trouble != None {
-			t.Errorf("tried %q, country %q", a.tries, a.country)
+func TestManager_NoNetworksOrFailingRadio(t *testing.T) {
+	a := &fakeRadio{visible: []ScanResult{{"Other", SecurityOpen, -3000}}}
+	runWithManager(t, nil, a, func(t *testing.T, m *Manager) {
+		expectStateAfter(t, m, time.Hour, "", NoFailure)
+		if a.numJoinAttempts() != 0 || m.State().Failure != NoFailure {
+			t.Errorf("tried %q, country %q", a.joinAttempts, a.countriesSet)
 		}
 	})
-	a = &air{broken: errors.New("no such interface")}
-	keep(t, homeAndCafe(), a, func(t *testing.T, k *Keeper) {
-		after(t, k, time.Minute, "", None)
-		a.set(func() {
-			a.broken, a.seen, a.keys = nil, []Seen{{"Café", Unlocked, -4000}}, map[string]string{"Café": ""}
+	a = &fakeRadio{err: errors.New("no such interface")}
+	runWithManager(t, homeAndCafeNetworks(), a, func(t *testing.T, m *Manager) {
+		expectStateAfter(t, m, time.Minute, "", NoFailure)
+		a.withLock(func() {
+			a.err, a.visible, a.keys = nil, []ScanResult{{"Café", SecurityOpen, -4000}}, map[string]string{"Café": ""}
 		})
-		after(t, k, time.Minute, "Café", None)
+		expectStateAfter(t, m, time.Minute, "Café", NoFailure)
 	})
 }

@@ -14,30 +14,30 @@ import (
 func (a *app) accountCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "account", Short: "The people of the circle, and their device passwords"}
 	device := &cobra.Command{Use: "device", Short: "Passwords of single programs and machines"}
-	device.AddCommand(a.deviceAddCommand(), a.deviceListCommand(), a.deviceRemoveCommand())
+	device.AddCommand(a.appPasswordAddCommand(), a.appPasswordListCommand(), a.appPasswordRemoveCommand())
 	cmd.AddCommand(a.accountAddCommand(), a.accountListCommand(), a.accountPasswordCommand(), a.accountRemoveCommand(), device)
 	return cmd
 }
 
 func (a *app) accountAddCommand() *cobra.Command {
-	var name string
+	var fullName string
 	cmd := &cobra.Command{
 		Use: "add LOGIN", Short: "Add a person", Args: cobra.ExactArgs(1),
-		Annotations: reads("the password"),
+		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			n := api.NewAccount{Login: account.CleanName(args[0]), FullName: name}
+			n := api.AddAccountRequest{Login: account.NormalizeLoginName(args[0]), FullName: fullName}
 			var err error
-			if n.Password, err = a.password("Password for " + n.Login); err != nil {
+			if n.Password, err = a.readPassword("Password for " + n.Login); err != nil {
 				return err
 			}
-			made, err := a.box().AddAccount(cmd.Context(), n)
+			created, err := a.apiClient().AddAccount(cmd.Context(), n)
 			if err != nil {
 				return err
 			}
-			return a.show(made, func(w io.Writer) { fmt.Fprintf(w, "%s may log in at every house.\n", made.Login) })
+			return a.printResult(created, func(w io.Writer) { fmt.Fprintf(w, "%s may log in at every house.\n", created.Login) })
 		},
 	}
-	cmd.Flags().StringVar(&name, "name", "", "the person's full name")
+	cmd.Flags().StringVar(&fullName, "name", "", "the person's full name")
 	return cmd
 }
 
@@ -45,11 +45,11 @@ func (a *app) accountListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "Show the people", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := a.box().Accounts(cmd.Context())
+			list, err := a.apiClient().Accounts(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return a.show(list, func(w io.Writer) {
+			return a.printResult(list, func(w io.Writer) {
 				for _, p := range list {
 					line := p.Login
 					if p.FullName != "" {
@@ -69,21 +69,21 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 	var reset bool
 	cmd := &cobra.Command{
 		Use: "password LOGIN", Short: "Change a password", Args: cobra.ExactArgs(1),
-		Annotations: reads("the old and the new password, a line each"),
+		Annotations: stdinHelpAnnotation("the old and the new password, a line each"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			var p api.NewPassword
+			var p api.SetPasswordRequest
 			if !reset {
-				if p.Old, err = a.password("Old password"); err != nil {
+				if p.OldPassword, err = a.readPassword("Old password"); err != nil {
 					return err
 				}
 			}
-			if p.Password, err = a.password("New password"); err != nil {
+			if p.Password, err = a.readPassword("New password"); err != nil {
 				return err
 			}
-			if err := a.box().SetPassword(cmd.Context(), args[0], p); err != nil {
+			if err := a.apiClient().SetPassword(cmd.Context(), args[0], p); err != nil {
 				return err
 			}
-			return a.done("The password of %s is changed, and all its sessions have ended.", args[0])
+			return a.printDone("The password of %s is changed, and all its sessions have ended.", args[0])
 		},
 	}
 	cmd.Flags().BoolVar(&reset, "reset", false, "without the old one; a keeper then cannot sign until another has confirmed it (see redhen keeper)")
@@ -94,38 +94,38 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove LOGIN", Short: "Remove a person; the files stay", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.box().RemoveAccount(cmd.Context(), args[0]); err != nil {
+			if err := a.apiClient().RemoveAccount(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			return a.done("%s is removed. The files are kept. Albums and the links to them stay; links to the person's own files have ended.", args[0])
+			return a.printDone("%s is removed. The files are kept. Albums and the links to them stay; links to the person's own files have ended.", args[0])
 		},
 	}
 }
 
-func (a *app) deviceAddCommand() *cobra.Command {
+func (a *app) appPasswordAddCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "add LOGIN LABEL", Short: "Make a password for one program or machine", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := a.box().AddDevice(cmd.Context(), args[0], args[1])
+			d, err := a.apiClient().AddAppPassword(cmd.Context(), args[0], args[1])
 			if err != nil {
 				return err
 			}
-			return a.show(d, func(w io.Writer) {
+			return a.printResult(d, func(w io.Writer) {
 				fmt.Fprintf(w, "Password for %s (ID %s):\n\n    %s\n\nIt is shown this once and kept nowhere.\n", d.Label, d.ID, d.Password)
 			})
 		},
 	}
 }
 
-func (a *app) deviceListCommand() *cobra.Command {
+func (a *app) appPasswordListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list LOGIN", Short: "Show the device passwords of a person", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			list, err := a.box().Devices(cmd.Context(), args[0])
+			list, err := a.apiClient().AppPasswords(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
-			return a.show(list, func(w io.Writer) {
+			return a.printResult(list, func(w io.Writer) {
 				for _, d := range list {
 					fmt.Fprintf(w, "%s  %s, since %s\n", d.ID, d.Label, d.Created.Format("2 Jan 2006"))
 				}
@@ -134,14 +134,14 @@ func (a *app) deviceListCommand() *cobra.Command {
 	}
 }
 
-func (a *app) deviceRemoveCommand() *cobra.Command {
+func (a *app) appPasswordRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove LOGIN ID", Short: "Take a device password away", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.box().RemoveDevice(cmd.Context(), args[0], args[1]); err != nil {
+			if err := a.apiClient().RemoveAppPassword(cmd.Context(), args[0], args[1]); err != nil {
 				return err
 			}
-			return a.done("That password works no more.")
+			return a.printDone("That password works no more.")
 		},
 	}
 }

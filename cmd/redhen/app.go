@@ -20,13 +20,13 @@ import (
 
 // app is what all commands share.
 type app struct {
-	args     []string // the command line
-	stdin    io.Reader
-	out, err io.Writer
+	args           []string // the command line
+	stdin          io.Reader
+	stdout, stderr io.Writer
 
-	state string // the state directory
-	json  bool
-	ran   bool // the command line was understood
+	stateDir       string // the state directory
+	jsonOutput     bool
+	commandStarted bool // the command line was understood
 }
 
 func (a *app) rootCommand() *cobra.Command {
@@ -35,9 +35,9 @@ func (a *app) rootCommand() *cobra.Command {
 		Short:         "Files that live in several houses, and outlive a fire in one",
 		SilenceErrors: true, SilenceUsage: true,
 	}
-	root.PersistentFlags().StringVar(&a.state, "state", defaultState(), "state directory of the box (or set REDHEN_STATE)")
-	root.PersistentFlags().BoolVar(&a.json, "json", false, "show JSON")
-	for _, g := range a.groups() {
+	root.PersistentFlags().StringVar(&a.stateDir, "state", defaultStateDir(), "state directory of the box (or set REDHEN_STATE)")
+	root.PersistentFlags().BoolVar(&a.jsonOutput, "json", false, "show JSON")
+	for _, g := range a.commandGroups() {
 		root.AddGroup(&cobra.Group{ID: g.id, Title: g.title})
 		for _, cmd := range g.commands {
 			cmd.GroupID = g.id
@@ -48,37 +48,39 @@ func (a *app) rootCommand() *cobra.Command {
 	root.SetCompletionCommandGroupID("machine")
 	root.SetUsageTemplate("{{with .Annotations.reads}}Reads from the input: {{.}}.\n\n{{end}}" + root.UsageTemplate())
 	addVersionFlag(root)
-	a.noteRun(root)
+	a.wrapCommands(root)
 	return root
 }
 
-// reads has the help of a command say which secret it takes from the input.
-func reads(what string) map[string]string { return map[string]string{"reads": what} }
+// stdinHelpAnnotation has the help of a command say which secret it takes from the input.
+func stdinHelpAnnotation(description string) map[string]string {
+	return map[string]string{"reads": description}
+}
 
-// group is commands that people look for together.
-type group struct {
+// commandGroup is commands that people look for together.
+type commandGroup struct {
 	id, title string
 	commands  []*cobra.Command
 }
 
-// groups are all commands, in the order in which a circle needs them.
-func (a *app) groups() []group {
-	return []group{
+// commandGroups are all commands, in the order in which a circle needs them.
+func (a *app) commandGroups() []commandGroup {
+	return []commandGroup{
 		{"start", "To start:", []*cobra.Command{a.runCommand(), a.createCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
-		{"people", "People and houses:", []*cobra.Command{a.accountCommand(), a.keeperCommand(), a.housesCommand(), a.diaryCommand(), a.renameCommand(), a.roomCommand(), a.marryCommand(), a.nameCommand(), a.relayCommand()}},
-		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.siteCommand(), a.scrubCommand(), a.unsentCommand()}},
-		{"trouble", "In trouble:", []*cobra.Command{a.doctorCommand(), a.goneCommand(), a.replaceCommand(), a.takeoverCommand(), a.partCommand(), a.refoundCommand(), a.restoredCommand(), a.anewCommand(), a.drillCommand()}},
+		{"people", "People and houses:", []*cobra.Command{a.accountCommand(), a.keeperCommand(), a.housesCommand(), a.eventLogCommand(), a.renameCommand(), a.quotaCommand(), a.mergeCommand(), a.domainCommand(), a.relayCommand()}},
+		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.siteCommand(), a.scrubCommand(), a.unsentWritesCommand()}},
+		{"trouble", "In trouble:", []*cobra.Command{a.doctorCommand(), a.declareLostCommand(), a.replaceCommand(), a.takeoverCommand(), a.splitCommand(), a.refoundCommand(), a.markRestoredCommand(), a.resetCommand(), a.drillCommand()}},
 		{"machine", "This machine, its disk and its cards:", []*cobra.Command{a.installCommand(), a.uninstallCommand(), a.updateCommand(), a.diskCommand(), a.cardsCommand(), a.settingsCommand(), a.flashCommand(), a.retireCommand()}},
 		{"try", "To try out:", []*cobra.Command{a.demoCommand(), a.fireCommand()}},
 	}
 }
 
-// noteRun has each command note that its command line was understood, and say how it is
+// wrapCommands has each command note that its command line was understood, and say how it is
 // used where too much or too little was given.
-func (a *app) noteRun(cmd *cobra.Command) {
+func (a *app) wrapCommands(cmd *cobra.Command) {
 	if run := cmd.RunE; run != nil {
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
-			a.ran = true
+			a.commandStarted = true
 			return run(cmd, args)
 		}
 	}
@@ -91,16 +93,16 @@ func (a *app) noteRun(cmd *cobra.Command) {
 		}
 	}
 	for _, sub := range cmd.Commands() {
-		a.noteRun(sub)
+		a.wrapCommands(sub)
 	}
 }
 
-func defaultState() string {
+func defaultStateDir() string {
 	if dir := os.Getenv("REDHEN_STATE"); dir != "" {
 		return dir
 	}
-	if _, err := os.ReadDir(install.State); err == nil && os.Geteuid() == 0 {
-		return install.State // the installed box
+	if _, err := os.ReadDir(install.StateDir); err == nil && os.Geteuid() == 0 {
+		return install.StateDir // the installed box
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
@@ -109,45 +111,45 @@ func defaultState() string {
 	return filepath.Join(home, ".redhen")
 }
 
-// box is the box that the command is about.
-func (a *app) box() *api.Client { return api.NewClient(a.state) }
+// apiClient is the box that the command is about.
+func (a *app) apiClient() *api.Client { return api.NewClient(a.stateDir) }
 
-// show prints v as JSON when that was asked for, and else what words writes.
-func (a *app) show(v any, words func(w io.Writer)) error {
-	if !a.json {
-		words(printable{a.out})
+// printResult prints v as JSON when that was asked for, and else what words writes.
+func (a *app) printResult(v any, writeText func(w io.Writer)) error {
+	if !a.jsonOutput {
+		writeText(sanitizingWriter{a.stdout})
 		return nil
 	}
 	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return fmt.Errorf("show: %w", err)
 	}
-	_, err = fmt.Fprintf(a.out, "%s\n", b)
+	_, err = fmt.Fprintf(a.stdout, "%s\n", b)
 	return err
 }
 
-// done prints what was done.
-func (a *app) done(format string, args ...any) error {
+// printDone prints what was done.
+func (a *app) printDone(format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
-	return a.show(map[string]string{"done": text}, func(w io.Writer) { fmt.Fprintln(w, text) })
+	return a.printResult(map[string]string{"done": text}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
-// maxPassword bounds a line with a password, in bytes.
-const maxPassword = 1 << 10
+// maxPasswordBytes bounds a line with a password, in bytes.
+const maxPasswordBytes = 1 << 10
 
-// password reads one line from the input; at a keyboard it asks, and shows nothing.
-func (a *app) password(prompt string) (string, error) {
+// readPassword reads one line from the input; at a keyboard it asks, and shows nothing.
+func (a *app) readPassword(prompt string) (string, error) {
 	if f, ok := a.stdin.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		fmt.Fprint(a.err, prompt+": ")
+		fmt.Fprint(a.stderr, prompt+": ")
 		b, err := term.ReadPassword(int(f.Fd()))
-		fmt.Fprintln(a.err)
+		fmt.Fprintln(a.stderr)
 		if err != nil {
 			return "", fmt.Errorf("read password: %w", err)
 		}
 		return string(b), nil
 	}
 	if _, ok := a.stdin.(*bufio.Reader); !ok {
-		a.stdin = bufio.NewReaderSize(a.stdin, maxPassword) // for the next line, too
+		a.stdin = bufio.NewReaderSize(a.stdin, maxPasswordBytes) // for the next line, too
 	}
 	line, err := a.stdin.(*bufio.Reader).ReadSlice('\n')
 	text := strings.TrimRight(string(line), "\r\n")
@@ -163,10 +165,10 @@ type usageError struct{ err error }
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
-// need refuses an empty value of a flag.
-func need(flags *cobra.Command, names ...string) error {
+// requireFlags refuses an empty value of a flag.
+func requireFlags(cmd *cobra.Command, names ...string) error {
 	for _, n := range names {
-		if f := flags.Flags().Lookup(n); f == nil || f.Value.String() == "" {
+		if f := cmd.Flags().Lookup(n); f == nil || f.Value.String() == "" {
 			return &usageError{fmt.Errorf("--%s is needed", n)}
 		}
 	}
@@ -185,10 +187,10 @@ func exitCode(err error) int {
 	return 1
 }
 
-// sentence is what a person reads of an error.
-func sentence(err error) string {
+// userMessage is what a person reads of an error.
+func userMessage(err error) string {
 	if e, ok := errors.AsType[*api.Error](err); ok {
-		return e.Sentence
+		return e.Message
 	}
 	if _, ok := errors.AsType[*usageError](err); ok {
 		return strings.TrimSuffix(err.Error(), ".") + ". Nothing was changed. See redhen --help."

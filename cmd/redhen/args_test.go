@@ -12,8 +12,8 @@ import (
 
 // Rule: whoever gives a command too much or too little reads how it is used, in no words
 // of the library.
-func TestACommandSaysHowItIsUsed(t *testing.T) {
-	root := (&app{out: io.Discard, err: io.Discard, stdin: strings.NewReader("")}).rootCommand()
+func TestCommands_PrintUsageOnWrongArgCount(t *testing.T) {
+	root := (&app{stdout: io.Discard, stderr: io.Discard, stdin: strings.NewReader("")}).rootCommand()
 	checked := 0
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {

@@ -15,8 +15,8 @@ func (a *app) demoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "demo", Short: "Several houses on this machine, to try", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if cfg.Boxes < 1 || cfg.Boxes > 9 {
-				return &usageError{fmt.Errorf("--boxes %d: want 1 to 9", cfg.Boxes)}
+			if cfg.NumBoxes < 1 || cfg.NumBoxes > 9 {
+				return &usageError{fmt.Errorf("--boxes %d: want 1 to 9", cfg.NumBoxes)}
 			}
 			if cfg.Program, err = os.Executable(); err != nil {
 				return fmt.Errorf("demo: %w", err)
@@ -26,14 +26,14 @@ func (a *app) demoCommand() *cobra.Command {
 					return &usageError{err}
 				}
 			}
-			cfg.Out = a.out
+			cfg.Out = a.stdout
 			return demo.Run(cmd.Context(), cfg)
 		},
 	}
-	cmd.Flags().IntVar(&cfg.Boxes, "boxes", 3, "how many houses")
+	cmd.Flags().IntVar(&cfg.NumBoxes, "boxes", 3, "how many houses")
 	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "keep everything in this folder (default: a temporary one)")
-	cmd.Flags().StringVar(&cfg.App, "app", "", "an .xdc file to publish as a site (default: a shopping list)")
-	cmd.Flags().BoolVar(&cfg.LAN, "lan", false, "open the pages to the local network: the QR code then works on a phone")
-	cmd.Flags().BoolVar(&cfg.Once, "once", false, "end when a file and the sites were read back in every house")
+	cmd.Flags().StringVar(&cfg.XDCAppPath, "app", "", "an .xdc file to publish as a site (default: a shopping list)")
+	cmd.Flags().BoolVar(&cfg.ServeOnLAN, "lan", false, "open the pages to the local network: the QR code then works on a phone")
+	cmd.Flags().BoolVar(&cfg.ExitAfterVerify, "once", false, "end when a file and the sites were read back in every house")
 	return cmd
 }

@@ -15,10 +15,10 @@ import (
 	"time"
 )
 
-var aProcess = regexp.MustCompile(`process (\d+)`)
+var pidPattern = regexp.MustCompile(`process (\d+)`)
 
 // startDemo starts a demo of two boxes and returns their processes once it is up.
-func startDemo(t *testing.T, dir string) (demo *exec.Cmd, boxes []int) {
+func startDemo(t *testing.T, dir string) (demo *exec.Cmd, pids []int) {
 	t.Helper()
 	demo = exec.Command("redhen", "demo", "--boxes", "2", "--dir", dir)
 	out, err := demo.StdoutPipe()
@@ -32,27 +32,27 @@ func startDemo(t *testing.T, dir string) (demo *exec.Cmd, boxes []int) {
 	t.Cleanup(func() { demo.Process.Kill() })
 	lines := bufio.NewScanner(out)
 	for lines.Scan() && lines.Text() != "Ctrl-C ends all." {
-		if m := aProcess.FindStringSubmatch(lines.Text()); m != nil {
+		if m := pidPattern.FindStringSubmatch(lines.Text()); m != nil {
 			pid, err := strconv.Atoi(m[1])
 			if err != nil {
 				t.Fatal(err)
 			}
-			boxes = append(boxes, pid)
+			pids = append(pids, pid)
 		}
 	}
-	if len(boxes) != 2 {
-		t.Fatalf("the demo told %d processes, want 2", len(boxes))
+	if len(pids) != 2 {
+		t.Fatalf("the demo told %d processes, want 2", len(pids))
 	}
 	go io.Copy(io.Discard, out) // ends with the demo
-	return demo, boxes
+	return demo, pids
 }
 
-// awaitGone waits until no process of the list is there.
-func awaitGone(t *testing.T, boxes []int) {
+// waitForExit waits until no process of the list is there.
+func waitForExit(t *testing.T, pids []int) {
 	t.Helper()
 	deadline := time.Now().Add(2 * time.Minute)
-	for _, pid := range boxes {
-		for !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) && !zombie(pid) {
+	for _, pid := range pids {
+		for !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) && !isZombie(pid) {
 			if time.Now().After(deadline) {
 				t.Fatalf("process %d is still there", pid)
 			}
@@ -61,29 +61,29 @@ func awaitGone(t *testing.T, boxes []int) {
 	}
 }
 
-// zombie reports whether a process has ended and nobody has asked how: an orphan
+// isZombie reports whether a process has ended and nobody has asked how: an orphan
 // in a container without an init.
-func zombie(pid int) bool {
+func isZombie(pid int) bool {
 	b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
 	return err == nil && regexp.MustCompile(`\) Z `).Match(b)
 }
 
-func TestDemoEndsAllItsBoxesOnCtrlC(t *testing.T) {
-	demo, boxes := startDemo(t, t.TempDir())
+func TestDemo_StopsAllBoxesOnInterrupt(t *testing.T) {
+	demo, pids := startDemo(t, t.TempDir())
 	if err := demo.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
 	if err := demo.Wait(); err != nil {
 		t.Errorf("demo: %v", err)
 	}
-	awaitGone(t, boxes)
+	waitForExit(t, pids)
 }
 
-func TestDemoThatIsKilledLeavesNoProcess(t *testing.T) {
-	demo, boxes := startDemo(t, t.TempDir())
+func TestDemo_LeavesNoProcessWhenKilled(t *testing.T) {
+	demo, pids := startDemo(t, t.TempDir())
 	if err := demo.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	demo.Wait() // it was killed
-	awaitGone(t, boxes)
+	waitForExit(t, pids)
 }

@@ -10,55 +10,55 @@ import (
 )
 
 func (a *app) diskCommand() *cobra.Command {
-	var typed string
+	var confirmedName string
 	cmd := &cobra.Command{
 		Use: "disk [DEVICE]", Short: "The disks that this box could keep its data on; move it to one", Args: cobra.MaximumNArgs(1),
 		Long: "Show the disks in this box that last longer than its card, or have the box move what it keeps to one.\nEverything on that disk is erased, once its name was typed. The box restarts, moves, and comes back by itself.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			list, err := a.box().DataDisks(cmd.Context())
+			list, err := a.apiClient().DataDisks(cmd.Context())
 			if err != nil {
 				return err
 			}
 			if len(args) == 0 {
-				return a.show(list, func(w io.Writer) { tellDisks(w, list) })
+				return a.printResult(list, func(w io.Writer) { printDisks(w, list) })
 			}
-			if typed == "" {
-				typed = a.typedName(args[0], list)
+			if confirmedName == "" {
+				confirmedName = a.promptDiskName(args[0], list)
 			}
-			d, err := a.box().ChooseDisk(cmd.Context(), api.DataDiskOrder{Device: args[0], Typed: typed})
+			d, err := a.apiClient().ChooseDisk(cmd.Context(), api.ChooseDiskRequest{Device: args[0], TypedName: confirmedName})
 			if err != nil {
 				return err
 			}
-			return a.done("%s is ready. The box restarts now, moves what it keeps there, and comes back by itself. Leave its power on.", d.Words)
+			return a.printDone("%s is ready. The box restarts now, moves what it keeps there, and comes back by itself. Leave its power on.", d.Description)
 		},
 	}
-	cmd.Flags().StringVar(&typed, "erase", "", "name of the disk, as redhen disk shows it: do not ask for it")
+	cmd.Flags().StringVar(&confirmedName, "erase", "", "name of the disk, as redhen disk shows it: do not ask for it")
 	return cmd
 }
 
-func tellDisks(w io.Writer, list []api.DataDisk) {
+func printDisks(w io.Writer, list []api.DataDisk) {
 	for _, d := range list {
-		fmt.Fprintf(w, "%s: %s; its name is “%s”%s\n", d.Device, d.Words, d.Name, ofBox(d))
+		fmt.Fprintf(w, "%s: %s; its name is “%s”%s\n", d.Device, d.Description, d.Name, boxDataWarning(d))
 	}
 	if len(list) == 0 {
 		fmt.Fprintln(w, "There is none. Plug an SSD or another real disk into the box; one that is in use does not count.")
 	}
 }
 
-// ofBox warns of a disk that a box kept its data on.
-func ofBox(d api.DataDisk) string {
-	if !d.Box {
+// boxDataWarning warns of a disk that a box kept its data on.
+func boxDataWarning(d api.DataDisk) string {
+	if !d.MayHoldBoxData {
 		return ""
 	}
 	return "; it has the data of a box, and what no other house keeps of that is lost when it is erased"
 }
 
-// typedName asks for the name of a disk that is to be erased. The box refuses what is none.
-func (a *app) typedName(device string, list []api.DataDisk) string {
+// promptDiskName asks for the name of a disk that is to be erased. The box refuses what is none.
+func (a *app) promptDiskName(device string, list []api.DataDisk) string {
 	for _, d := range list {
 		if d.Device == device {
-			fmt.Fprintf(a.err, "Everything on %s (%s) will be erased%s. Type its name, “%s”, to have that: ", d.Device, d.Words, ofBox(d), d.Name)
-			line, _ := a.password("Name of the disk") // no line is no name
+			fmt.Fprintf(a.stderr, "Everything on %s (%s) will be erased%s. Type its name, “%s”, to have that: ", d.Device, d.Description, boxDataWarning(d), d.Name)
+			line, _ := a.readPassword("Name of the disk") // no line is no name
 			return line
 		}
 	}

@@ -13,116 +13,116 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// findings are what doctor shows.
-type findings struct {
-	Box    api.Box        `json:"box"`
+// doctorReport are what doctor shows.
+type doctorReport struct {
+	Box    api.BoxInfo    `json:"box"`
 	Houses []status.House `json:"houses,omitempty"`
 	Faults []status.Fault `json:"faults,omitempty"`
 
-	Strangers status.Strangers `json:"strangers"`
-	Key       string           `json:"key,omitempty"` // of the circle, for a rented relay
+	PublicDHT status.DiscoveryStatus `json:"strangers"`
+	CircleKey string                 `json:"key,omitempty"` // of the circle, for a rented relay
 }
 
 func (a *app) doctorCommand() *cobra.Command {
-	var strangers string
+	var publicDHT string
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "How each house is reached, why so, and what would help", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if strangers != "" {
-				return a.setStrangers(cmd.Context(), strangers)
+			if publicDHT != "" {
+				return a.setPublicDHT(cmd.Context(), publicDHT)
 			}
-			box, err := a.box().Box(cmd.Context())
+			box, err := a.apiClient().BoxInfo(cmd.Context())
 			if err != nil {
 				return err
 			}
-			if !box.Stuck.IsZero() {
-				return api.StuckError(box.Stuck)
+			if !box.DegradedReason.IsZero() {
+				return api.DegradedError(box.DegradedReason)
 			}
-			f := findings{Box: box}
+			f := doctorReport{Box: box}
 			if box.Claimed {
-				r, err := a.box().Status(cmd.Context())
+				r, err := a.apiClient().Status(cmd.Context())
 				if err != nil {
 					return err
 				}
-				f.Houses, f.Faults, f.Strangers, f.Key = r.Houses, r.Faults, r.Strangers, r.Key
+				f.Houses, f.Faults, f.PublicDHT, f.CircleKey = r.Houses, r.Faults, r.Discovery, r.CircleID
 			}
-			return a.show(f, f.tell)
+			return a.printResult(f, f.writeText)
 		},
 	}
-	cmd.Flags().StringVar(&strangers, "strangers", "", "on or off: may strangers help the boxes to find each other while no house can be called")
+	cmd.Flags().StringVar(&publicDHT, "strangers", "", "on or off: may strangers help the boxes to find each other while no house can be called")
 	return cmd
 }
 
-func (a *app) setStrangers(ctx context.Context, word string) error {
-	if word != "on" && word != "off" {
-		return &usageError{fmt.Errorf("--strangers %q: want on or off", word)}
+func (a *app) setPublicDHT(ctx context.Context, setting string) error {
+	if setting != "on" && setting != "off" {
+		return &usageError{fmt.Errorf("--strangers %q: want on or off", setting)}
 	}
-	if err := a.box().SetStrangers(ctx, word == "on"); err != nil {
+	if err := a.apiClient().SetPublicDHT(ctx, setting == "on"); err != nil {
 		return err
 	}
-	if word == "on" {
-		return a.done("Strangers may help this box to find the others, while no house can be called. They learn where it is, and can read nothing.")
+	if setting == "on" {
+		return a.printDone("Strangers may help this box to find the others, while no house can be called. They learn where it is, and can read nothing.")
 	}
-	return a.done("Strangers do not help this box any more.")
+	return a.printDone("Strangers do not help this box any more.")
 }
 
-// tell says how this box is called, how it reaches the others, and what is wrong.
-func (f findings) tell(w io.Writer) {
-	if f.Box.Pages != "" {
-		fmt.Fprintf(w, "The pages are at %s\n", pageLink(f.Box.Pages))
+// writeText says how this box is called, how it reaches the others, and what is wrong.
+func (f doctorReport) writeText(w io.Writer) {
+	if f.Box.WebAddress != "" {
+		fmt.Fprintf(w, "The pages are at %s\n", localWebURL(f.Box.WebAddress))
 	} else {
 		fmt.Fprintln(w, "This box shows no pages: it was started with --http \"\".")
 	}
-	fmt.Fprintln(w, callable(f.Box))
+	fmt.Fprintln(w, describeAddresses(f.Box))
 	if !f.Box.Claimed {
 		fmt.Fprintln(w, "It is in no circle. Begin one with redhen create, or join one with redhen join.")
 	}
 	for _, h := range f.Houses {
-		fmt.Fprintf(w, "\n%s\n", reach(h))
+		fmt.Fprintf(w, "\n%s\n", describeReachability(h))
 	}
-	if f.Strangers.Words != "" {
-		fmt.Fprintf(w, "\n%s\n", f.Strangers.Words)
+	if f.PublicDHT.Description != "" {
+		fmt.Fprintf(w, "\n%s\n", f.PublicDHT.Description)
 	}
-	tellFaults(w, f.Faults)
+	printFaults(w, f.Faults)
 	if f.Box.Claimed && len(f.Faults) == 0 {
 		fmt.Fprintln(w, "\nNothing else is wrong.")
 	}
-	if f.Key != "" {
-		fmt.Fprintf(w, "\nFor a relay on a rented server: redhen relay --allow %s\n", f.Key)
+	if f.CircleKey != "" {
+		fmt.Fprintf(w, "\nFor a relay on a rented server: redhen relay --allow %s\n", f.CircleKey)
 	}
 }
 
-// callable says where other boxes may call this one.
-func callable(b api.Box) string {
-	var outside, inside []string
+// describeAddresses says where other boxes may call this one.
+func describeAddresses(b api.BoxInfo) string {
+	var public, private []string
 	for _, a := range b.Addresses {
 		if netaddr.IsPublic(a.Addr()) {
-			outside = append(outside, a.String())
+			public = append(public, a.String())
 		} else {
-			inside = append(inside, a.String())
+			private = append(private, a.String())
 		}
 	}
-	said := fmt.Sprintf("Other boxes call this one on port %d, by TCP and UDP.", b.Port)
-	if len(inside) > 0 {
-		said += " In this house it is at " + strings.Join(inside, ", ") + "."
+	text := fmt.Sprintf("Other boxes call this one on port %d, by TCP and UDP.", b.Port)
+	if len(private) > 0 {
+		text += " In this house it is at " + strings.Join(private, ", ") + "."
 	}
-	if len(outside) > 0 {
-		return said + " From the internet it may be called at " + strings.Join(outside, ", ") + "."
+	if len(public) > 0 {
+		return text + " From the internet it may be called at " + strings.Join(public, ", ") + "."
 	}
-	return said + " It knows no address at which the internet could call it: it calls the others itself."
+	return text + " It knows no address at which the internet could call it: it calls the others itself."
 }
 
-// reach says how a house is reached, why not better, and what would help.
-func reach(h status.House) string {
-	said := h.Name + ": " + h.Reached.Words + "."
-	if !h.Reached.Since.IsZero() && h.Reached.How != status.Away {
-		said += " So it is since " + h.Reached.Since.Local().Format("15:04 on 2 January") + "."
+// describeReachability says how a house is reached, why not better, and what would help.
+func describeReachability(h status.House) string {
+	text := h.Name + ": " + h.Connection.Description + "."
+	if !h.Connection.Since.IsZero() && h.Connection.Kind != status.ConnOffline {
+		text += " So it is since " + h.Connection.Since.Local().Format("15:04 on 2 January") + "."
 	}
-	if h.Way.Why != "" {
-		said += "\n    " + h.Way.Why
+	if h.Diagnosis.Reason != "" {
+		text += "\n    " + h.Diagnosis.Reason
 	}
-	if h.Way.Do != "" {
-		said += "\n    What would help: " + h.Way.Do
+	if h.Diagnosis.Action != "" {
+		text += "\n    What would help: " + h.Diagnosis.Action
 	}
-	return said
+	return text
 }

@@ -13,24 +13,24 @@ import (
 )
 
 // A person reads why a house is not reached better, and what would help.
-func TestDoctorSaysWhatWouldHelp(t *testing.T) {
+func TestDoctorReport_ExplainsReachability(t *testing.T) {
 	at := time.Date(2026, 11, 12, 14, 2, 0, 0, time.Local)
-	f := findings{
-		Box: api.Box{Claimed: true, Port: 4717, Pages: "127.0.0.1:8080", Addresses: []netip.AddrPort{
+	f := doctorReport{
+		Box: api.BoxInfo{Claimed: true, Port: 4717, WebAddress: "127.0.0.1:8080", Addresses: []netip.AddrPort{
 			netip.MustParseAddrPort("192.168.1.5:4717"), netip.MustParseAddrPort("93.184.216.34:4717")}},
 		Houses: []status.House{
-			{Name: "Mill Lane", Here: true, Reached: status.Reached{How: status.Here, Words: "this house"},
-				Way: status.Way{Why: "Its router lets nobody in.", Do: "Switch on “UPnP”."}},
-			{Name: "Oak Street", Reached: status.Reached{How: status.Direct, Words: "direct", Since: at}},
-			{Name: "Elm Road", Reached: status.Reached{How: status.Through, Via: "oak", Words: "through oak"},
-				Way: status.Way{Why: "The routers let no direct way be found."}},
-			{Name: "Hill Farm", Reached: status.Reached{How: status.Away, Words: "not since 14:02", Since: at}},
+			{Name: "Mill Lane", IsLocal: true, Connection: status.Connection{Kind: status.ConnLocal, Description: "this house"},
+				Diagnosis: status.ConnectivityDiagnosis{Reason: "Its router lets nobody in.", Action: "Switch on “UPnP”."}},
+			{Name: "Oak Street", Connection: status.Connection{Kind: status.ConnDirect, Description: "direct", Since: at}},
+			{Name: "Elm Road", Connection: status.Connection{Kind: status.ConnRelayed, Via: "oak", Description: "through oak"},
+				Diagnosis: status.ConnectivityDiagnosis{Reason: "The routers let no direct way be found."}},
+			{Name: "Hill Farm", Connection: status.Connection{Kind: status.ConnOffline, Description: "not since 14:02", Since: at}},
 		},
-		Strangers: status.Strangers{Words: "A relay passes it on."}, Key: "0a0b",
-		Faults: []status.Fault{{What: "It rains.", Lost: "Nothing is lost.", Heals: "It will stop.", Do: "Wait."}},
+		PublicDHT: status.DiscoveryStatus{Description: "A relay passes it on."}, CircleKey: "0a0b",
+		Faults: []status.Fault{{Description: "It rains.", DataLoss: "Nothing is lost.", SelfHealing: "It will stop.", Action: "Wait."}},
 	}
 	var out strings.Builder
-	f.tell(&out)
+	f.writeText(&out)
 	for _, want := range []string{
 		"http://127.0.0.1:8080/", "port 4717, by TCP and UDP", "In this house it is at 192.168.1.5:4717.",
 		"From the internet it may be called at 93.184.216.34:4717.", "Oak Street: direct. So it is since 14:02 on 12 November.",
@@ -51,7 +51,7 @@ func TestDoctorSaysWhatWouldHelp(t *testing.T) {
 		}
 	}
 	out.Reset()
-	findings{Box: api.Box{Claimed: true, Port: 5}}.tell(&out)
+	doctorReport{Box: api.BoxInfo{Claimed: true, Port: 5}}.writeText(&out)
 	for _, want := range []string{"shows no pages", "no address at which the internet could call it", "Nothing else is wrong."} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("does not say %q:\n%s", want, out.String())

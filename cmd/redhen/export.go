@@ -24,204 +24,204 @@ func (a *app) exportCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "export SPACE DIR", Short: "Write a space or a site as a plain folder", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			e, err := newExport(a.box(), args[0], args[1])
+			e, err := newSpaceExporter(a.apiClient(), args[0], args[1])
 			if err != nil {
 				return err
 			}
 			defer e.root.Close()
-			if err := e.all(cmd.Context()); err != nil {
+			if err := e.exportAll(cmd.Context()); err != nil {
 				return err
 			}
-			opens := e.pages(cmd.Context())
+			hasStaticSite := e.addStaticSite(cmd.Context())
 			if err := cmd.Context().Err(); err != nil {
 				return err
 			}
-			said := e.report(args[1])
-			if opens && len(e.missing) == 0 {
-				said += fmt.Sprintf("\nThe site opens without redhen: %s. Published again, the folder brings everything back.", filepath.Join(args[1], draft.Start))
+			text := e.summary(args[1])
+			if hasStaticSite && len(e.missing) == 0 {
+				text += fmt.Sprintf("\nThe site opens without redhen: %s. Published again, the folder brings everything back.", filepath.Join(args[1], draft.ExportStartPage))
 			}
 			if len(e.missing) > 0 {
-				return &api.Error{Code: "export", Sentence: said}
+				return &api.Error{Code: "export", Message: text}
 			}
-			return a.done("%s", said)
+			return a.printDone("%s", text)
 		},
 	}
 }
 
-// export writes one space below one folder, and nowhere else whatever the names are.
-type export struct {
-	box              *api.Client
-	space            string
-	root             *os.Root
-	files, folders   int
-	patience         zipstream.Patience
-	part             string      // the name of a file until it is whole
-	deep             []api.Entry // folders whose path would be too long in their place
-	renamed, missing []string    // a line each
+// spaceExporter writes one space below one folder, and nowhere else whatever the names are.
+type spaceExporter struct {
+	client               *api.Client
+	space                string
+	root                 *os.Root
+	numFiles, numFolders int
+	retrier              zipstream.Retrier
+	tempName             string          // the name of a file until it is whole
+	tooDeepFolders       []api.FileEntry // folders whose path would be too long in their place
+	renamed, missing     []string        // a line each
 }
 
-func newExport(box *api.Client, space, dir string) (*export, error) {
+func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, &usageError{err}
 	}
-	there, err := os.ReadDir(dir)
+	existing, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, &usageError{err}
 	}
-	if len(there) > 0 {
+	if len(existing) > 0 {
 		return nil, &usageError{fmt.Errorf("%s is not empty: name a folder that does not exist yet", dir)}
 	}
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, &usageError{err}
 	}
-	return &export{box: box, space: space, root: root, part: "unfinished-" + rand.Text()[:8] + ".part"}, nil
+	return &spaceExporter{client: client, space: space, root: root, tempName: "unfinished-" + rand.Text()[:8] + ".part"}, nil
 }
 
-// maxExportPath bounds the path of a folder, in bytes: programs open none of more than 4,096.
-const maxExportPath = 3500
+// maxExportPathLen bounds the path of a folder, in bytes: programs open none of more than 4,096.
+const maxExportPathLen = 3500
 
-// target is a folder that is being written.
-type target struct {
+// exportDir is a folder that is being written.
+type exportDir struct {
 	path string
-	zipstream.Names
+	zipstream.NameAllocator
 }
 
-// all writes what can be read and written. It fails only if it cannot begin, or ctx ends.
-func (e *export) all(ctx context.Context) error {
-	if _, err := e.box.Box(ctx); err != nil {
+// exportAll writes what can be read and written. It fails only if it cannot begin, or ctx ends.
+func (e *spaceExporter) exportAll(ctx context.Context) error {
+	if _, err := e.client.BoxInfo(ctx); err != nil {
 		return err
 	}
-	list, err := e.list(ctx, "/")
+	list, err := e.listWithRetry(ctx, "/")
 	if err != nil {
 		return err
 	}
-	top := &target{path: "."}
-	e.entries(ctx, list, top)
-	for len(e.deep) > 0 {
-		list, e.deep = e.deep, nil
-		e.entries(ctx, list, top)
+	top := &exportDir{path: "."}
+	e.exportEntries(ctx, list, top)
+	for len(e.tooDeepFolders) > 0 {
+		list, e.tooDeepFolders = e.tooDeepFolders, nil
+		e.exportEntries(ctx, list, top)
 	}
 	return ctx.Err()
 }
 
-func (e *export) entries(ctx context.Context, list []api.Entry, into *target) {
+func (e *spaceExporter) exportEntries(ctx context.Context, list []api.FileEntry, into *exportDir) {
 	for _, f := range list {
-		into.Keep(f.Name)
+		into.Reserve(f.Name)
 	}
 	for _, f := range list {
 		var err error
 		switch {
 		case ctx.Err() != nil:
 			return
-		case !f.Dir:
-			err = e.file(ctx, f, into)
-		case len(into.path)+len(f.Name) > maxExportPath:
-			e.deep = append(e.deep, f)
+		case !f.IsDir:
+			err = e.exportFile(ctx, f, into)
+		case len(into.path)+len(f.Name) > maxExportPathLen:
+			e.tooDeepFolders = append(e.tooDeepFolders, f)
 		default:
-			err = e.folder(ctx, f, into)
+			err = e.exportFolder(ctx, f, into)
 		}
 		if err != nil {
-			e.miss(f, err)
+			e.recordMissing(f, err)
 		}
 	}
 }
 
-// folder writes a folder of the space, and what is below.
-func (e *export) folder(ctx context.Context, f api.Entry, into *target) error {
-	list, err := e.list(ctx, f.Path)
+// exportFolder writes a folder of the space, and what is below.
+func (e *spaceExporter) exportFolder(ctx context.Context, f api.FileEntry, into *exportDir) error {
+	list, err := e.listWithRetry(ctx, f.Path)
 	if err != nil {
 		return err
 	}
-	at, err := e.place(f, into, func(at string) error { return e.root.Mkdir(at, 0o755) })
+	at, err := e.createWithUsableName(f, into, func(at string) error { return e.root.Mkdir(at, 0o755) })
 	if err == nil {
-		e.folders++
-		e.entries(ctx, list, &target{path: at})
+		e.numFolders++
+		e.exportEntries(ctx, list, &exportDir{path: at})
 	}
 	return err
 }
 
-func (e *export) list(ctx context.Context, dir string) (list []api.Entry, err error) {
-	e.patience.Try(ctx, func() bool {
-		list, err = e.box.List(ctx, e.space, dir)
-		return mayCome(err)
+func (e *spaceExporter) listWithRetry(ctx context.Context, dir string) (list []api.FileEntry, err error) {
+	e.retrier.Do(ctx, func() bool {
+		list, err = e.client.ListDir(ctx, e.space, dir)
+		return isRetryable(err)
 	})
 	return list, err
 }
 
-// file writes a file, which gets its name when it is whole.
-func (e *export) file(ctx context.Context, f api.Entry, into *target) (err error) {
-	defer e.root.Remove(e.part) // gone when all went well
-	e.patience.Try(ctx, func() bool {
+// exportFile writes a file, which gets its name when it is whole.
+func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *exportDir) (err error) {
+	defer e.root.Remove(e.tempName) // gone when all went well
+	e.retrier.Do(ctx, func() bool {
 		var out *os.File
-		if out, err = e.root.Create(e.part); err == nil {
-			err = errors.Join(e.box.Get(ctx, e.space, f.Path, out), out.Close())
+		if out, err = e.root.Create(e.tempName); err == nil {
+			err = errors.Join(e.client.DownloadFile(ctx, e.space, f.Path, out), out.Close())
 		}
-		return mayCome(err)
+		return isRetryable(err)
 	})
 	if err != nil {
 		return err
 	}
-	e.root.Chtimes(e.part, f.ModTime, f.ModTime) // a disk that keeps no dates still has the bytes
-	if _, err = e.place(f, into, func(at string) error { return e.root.Rename(e.part, at) }); err == nil {
-		e.files++
+	e.root.Chtimes(e.tempName, f.ModTime, f.ModTime) // a disk that keeps no dates still has the bytes
+	if _, err = e.createWithUsableName(f, into, func(at string) error { return e.root.Rename(e.tempName, at) }); err == nil {
+		e.numFiles++
 	}
 	return err
 }
 
-// place has something made under its name; where the disk refuses that, or takes it
+// createWithUsableName has something made under its name; where the disk refuses that, or takes it
 // for another one, under a mended name, or else a plain one.
-func (e *export) place(f api.Entry, into *target, create func(at string) error) (at string, err error) {
-	for try, name := range []string{f.Name, f.Name, zipstream.Plain(f.Name)} {
+func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, create func(at string) error) (at string, err error) {
+	for try, name := range []string{f.Name, f.Name, zipstream.ASCIIName(f.Name)} {
 		if try > 0 {
-			name = into.Free(name)
+			name = into.Allocate(name)
 		}
 		at, err = filepath.Join(into.path, name), syscall.EEXIST
-		if _, absent := e.root.Lstat(at); absent != nil {
+		if _, statErr := e.root.Lstat(at); statErr != nil {
 			err = create(at)
 		}
 		if err == nil {
 			break
 		}
 	}
-	if lifted := into.path == "." && path.Dir(f.Path) != "/"; err == nil && (lifted || filepath.Base(at) != f.Name) {
-		e.renamed = append(e.renamed, fmt.Sprintf("%s is %s", collation.Shown(f.Path), at))
+	if movedToTop := into.path == "." && path.Dir(f.Path) != "/"; err == nil && (movedToTop || filepath.Base(at) != f.Name) {
+		e.renamed = append(e.renamed, fmt.Sprintf("%s is %s", collation.DisplayName(f.Path), at))
 	}
 	return at, err
 }
 
-// mayCome reports whether to ask again may help.
-func mayCome(err error) bool {
-	said, ok := errors.AsType[*api.Error](err)
-	return ok && said.Sentence != space.Explain(space.ErrNotFound).String() && said.Sentence != space.Explain(space.ErrRotten).String()
+// isRetryable reports whether to ask again may help.
+func isRetryable(err error) bool {
+	apiErr, ok := errors.AsType[*api.Error](err)
+	return ok && apiErr.Message != space.ExplainError(space.ErrNotFound).String() && apiErr.Message != space.ExplainError(space.ErrContentLost).String()
 }
 
-// miss notes what is lacking, in the box's own words or the disk's.
-func (e *export) miss(f api.Entry, err error) {
-	name, why := collation.Shown(f.Path), err.Error()
-	if f.Dir {
+// recordMissing notes what is lacking, in the box's own words or the disk's.
+func (e *spaceExporter) recordMissing(f api.FileEntry, err error) {
+	name, reason := collation.DisplayName(f.Path), err.Error()
+	if f.IsDir {
 		name += "/ and all in it"
 	}
-	if no, ok := errors.AsType[syscall.Errno](err); ok {
-		why = fmt.Sprintf("This disk did not take it (%v). Make room, or choose another disk.", no)
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		reason = fmt.Sprintf("This disk did not take it (%v). Make room, or choose another disk.", errno)
 	}
-	e.missing = append(e.missing, name+": "+why)
+	e.missing = append(e.missing, name+": "+reason)
 }
 
-// report says what was written, and last what was not.
-func (e *export) report(dir string) string {
-	said := fmt.Sprintf("%s in %s are in %s.", plural(e.files, "file"), plural(e.folders, "folder"), dir)
+// summary says what was written, and last what was not.
+func (e *spaceExporter) summary(dir string) string {
+	text := fmt.Sprintf("%s in %s are in %s.", pluralize(e.numFiles, "file"), pluralize(e.numFolders, "folder"), dir)
 	if len(e.renamed) > 0 {
-		said += "\nUnder another name, since the right one does not work here:\n  " + strings.Join(e.renamed, "\n  ")
+		text += "\nUnder another name, since the right one does not work here:\n  " + strings.Join(e.renamed, "\n  ")
 	}
 	if len(e.missing) > 0 {
-		said += fmt.Sprintf("\nMissing:\n  %s\nThe export is not complete: %d missing, named above. All that it has is whole, and the circle's files are untouched. Keep it, and export again later into another folder.",
+		text += fmt.Sprintf("\nMissing:\n  %s\nThe export is not complete: %d missing, named above. All that it has is whole, and the circle's files are untouched. Keep it, and export again later into another folder.",
 			strings.Join(e.missing, "\n  "), len(e.missing))
 	}
-	return said
+	return text
 }
 
-func plural(n int, word string) string {
+func pluralize(n int, word string) string {
 	if n == 1 {
 		return "1 " + word
 	}

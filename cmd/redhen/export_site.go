@@ -13,51 +13,51 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-const startPage = `<!doctype html>
+const siteRedirectHTML = `<!doctype html>
 <meta charset="utf-8">
-<meta http-equiv="refresh" content="0; url=` + draft.Pages + `/index.html">
+<meta http-equiv="refresh" content="0; url=` + draft.ExportPagesDir + `/index.html">
 <title>start</title>
-<a href="` + draft.Pages + `/index.html">` + draft.Pages + `/index.html</a>
+<a href="` + draft.ExportPagesDir + `/index.html">` + draft.ExportPagesDir + `/index.html</a>
 `
 
-// pages adds to the export of a site its pages as they open without a box, and reports whether it has.
-func (e *export) pages(ctx context.Context) bool {
+// addStaticSite adds to the export of a site its pages as they open without a box, and reports whether it has.
+func (e *spaceExporter) addStaticSite(ctx context.Context) bool {
 	var names []string
-	_ = fs.WalkDir(e.root.FS(), site.Public[1:], func(name string, d fs.DirEntry, err error) error { // what is missing was told
+	_ = fs.WalkDir(e.root.FS(), site.PublicDir[1:], func(name string, d fs.DirEntry, err error) error { // what is missing was told
 		if err == nil && !d.IsDir() {
-			names = append(names, strings.TrimPrefix("/"+name, site.Public+"/"))
+			names = append(names, strings.TrimPrefix("/"+name, site.PublicDir+"/"))
 		}
 		return nil
 	})
 	if len(names) == 0 {
 		return false
 	}
-	sites, err := e.box.Sites(ctx) // a box of an earlier release has none
+	sites, err := e.client.Sites(ctx) // a box of an earlier release has none
 	if err != nil || !slices.ContainsFunc(sites, func(s api.Site) bool { return s.Name == e.space }) {
 		return false
 	}
-	if err := e.writePages(ctx, names); err != nil {
-		e.miss(api.Entry{Path: "/" + draft.Pages, Dir: true}, err)
+	if err := e.writeStaticPages(ctx, names); err != nil {
+		e.recordMissing(api.FileEntry{Path: "/" + draft.ExportPagesDir, IsDir: true}, err)
 		return false
 	}
 	return true
 }
 
-func (e *export) writePages(ctx context.Context, names []string) error {
-	if err := e.root.Mkdir(draft.Pages, 0o755); err != nil {
+func (e *spaceExporter) writeStaticPages(ctx context.Context, names []string) error {
+	if err := e.root.Mkdir(draft.ExportPagesDir, 0o755); err != nil {
 		return err
 	}
-	to, err := e.root.OpenRoot(draft.Pages)
+	to, err := e.root.OpenRoot(draft.ExportPagesDir)
 	if err != nil {
 		return err
 	}
 	defer to.Close()
-	missing := e.box.Still(e.space).Write(ctx, to, names)
+	missing := e.client.StaticExportSource(e.space).Export(ctx, to, names)
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
-		e.miss(api.Entry{Path: path.Join("/", draft.Pages, name)}, missing[name])
+		e.recordMissing(api.FileEntry{Path: path.Join("/", draft.ExportPagesDir, name)}, missing[name])
 	}
-	if _, absent := e.root.Lstat(draft.Start); absent == nil {
+	if _, statErr := e.root.Lstat(draft.ExportStartPage); statErr == nil {
 		return fs.ErrExist
 	}
-	return e.root.WriteFile(draft.Start, []byte(startPage), 0o644)
+	return e.root.WriteFile(draft.ExportStartPage, []byte(siteRedirectHTML), 0o644)
 }

@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-func TestAnExportGoesOnAndLeavesNoPart(t *testing.T) {
+func TestExport_ContinuesAfterErrorsAndLeavesNoTempFile(t *testing.T) {
 	state, out := t.TempDir(), t.TempDir()
 	long := strings.Repeat("x", 256) // the only one that this disk refuses
 	l, err := api.Listen(state)
@@ -25,9 +25,9 @@ func TestAnExportGoesOnAndLeavesNoPart(t *testing.T) {
 	box := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.FormValue("path") {
 		case "/":
-			var list []api.Entry
+			var list []api.FileEntry
 			for _, name := range []string{"half", "folder", "12:30?", "aux.c", "Whole", "whole", long} {
-				list = append(list, api.Entry{Path: "/" + name, Name: name, Dir: name == "folder"})
+				list = append(list, api.FileEntry{Path: "/" + name, Name: name, IsDir: name == "folder"})
 			}
 			json.NewEncoder(w).Encode(list)
 		case "/folder":
@@ -42,18 +42,18 @@ func TestAnExportGoesOnAndLeavesNoPart(t *testing.T) {
 	go box.Serve(l)
 	defer box.Close()
 	synctest.Test(t, func(t *testing.T) {
-		e, err := newExport(api.NewClient(state), "mia", out)
+		e, err := newSpaceExporter(api.NewClient(state), "mia", out)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer e.root.Close()
-		err = e.all(t.Context())
-		if said := e.report(out); err != nil || !strings.Contains(said, "/half: ") || !strings.Contains(said, "/folder/ and all in it: ") {
-			t.Errorf("%s, %v", said, err)
+		err = e.exportAll(t.Context())
+		if summary := e.summary(out); err != nil || !strings.Contains(summary, "/half: ") || !strings.Contains(summary, "/folder/ and all in it: ") {
+			t.Errorf("%s, %v", summary, err)
 		}
 	})
-	there, err := os.ReadDir(out)
-	if !slices.EqualFunc(there, []string{"12:30?", "Whole", "aux.c", "whole", long[:255]}, func(f os.DirEntry, name string) bool { return f.Name() == name }) {
-		t.Errorf("written: %v, %v", there, err)
+	written, err := os.ReadDir(out)
+	if !slices.EqualFunc(written, []string{"12:30?", "Whole", "aux.c", "whole", long[:255]}, func(f os.DirEntry, name string) bool { return f.Name() == name }) {
+		t.Errorf("written: %v, %v", written, err)
 	}
 }

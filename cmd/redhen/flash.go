@@ -22,102 +22,102 @@ import (
 
 // flashFlags are the flags of redhen flash.
 type flashFlags struct {
-	image, sum, settings, card                        string
-	circle, house, box, keeper, ticket, zone, country string
-	wifi                                              string
-	keys                                              []string
-	wifiOpen, wifiHidden, yes, anyDisk, unsigned      bool
+	image, imageSHA256, settingsFile, giftCardPath               string
+	circle, house, box, keeper, ticket, timeZone, country        string
+	wifiSSID                                                     string
+	signingKeyFiles                                              []string
+	wifiOpen, wifiHidden, assumeYes, allowAnyDisk, allowUnsigned bool
 }
 
 func (a *app) flashCommand() *cobra.Command {
 	var f flashFlags
 	cmd := &cobra.Command{
 		Use: "flash TARGET", Short: "Write the card of a box, with its settings", Args: cobra.ExactArgs(1),
-		Annotations: reads("a Wi-Fi's password"),
+		Annotations: stdinHelpAnnotation("a Wi-Fi's password"),
 		Long:        "Write the card of a box: TARGET is the card's device, or a file. Everything on it is lost.\nWhat is written is read back. Without settings the box waits to be claimed on its page.\nWith a ticket it joins by itself where it is plugged in; whoever gets it needs the gift card, a page that is made as well.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := need(cmd, "image"); err != nil {
+			if err := requireFlags(cmd, "image"); err != nil {
 				return err
 			}
-			return a.flash(cmd, args[0], f)
+			return a.runFlash(cmd, args[0], f)
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.image, "image", "", "the image: .img or .img.xz, its address, or \"own\" for the system of the box on which this runs")
-	flags.StringVar(&f.sum, "sha256", "", "what an image from an address must be")
-	flags.StringSliceVar(&f.keys, "key", nil, "file with the public key that must have signed the image (default, on a box: one whose updates it takes)")
-	flags.BoolVar(&f.unsigned, "unsigned", false, "take an image whoever made it, and whatever was changed in it")
-	flags.StringVar(&f.settings, "settings", "", "file with settings, as redhen gift writes it")
-	flags.StringVar(&f.card, "card", "", "file for the gift card, a page to print; it must not exist (default gift-card.html, where nobody has a code for the box yet)")
+	flags.StringVar(&f.imageSHA256, "sha256", "", "what an image from an address must be")
+	flags.StringSliceVar(&f.signingKeyFiles, "key", nil, "file with the public key that must have signed the image (default, on a box: one whose updates it takes)")
+	flags.BoolVar(&f.allowUnsigned, "unsigned", false, "take an image whoever made it, and whatever was changed in it")
+	flags.StringVar(&f.settingsFile, "settings", "", "file with settings, as redhen gift writes it")
+	flags.StringVar(&f.giftCardPath, "card", "", "file for the gift card, a page to print; it must not exist (default gift-card.html, where nobody has a code for the box yet)")
 	flags.StringVar(&f.circle, "circle", "", "name of the circle to begin or, with a ticket, to join")
 	flags.StringVar(&f.house, "house", "", "name of the house that the box goes to")
 	flags.StringVar(&f.box, "box", "", "name of the box")
 	flags.StringVar(&f.keeper, "keeper", "", "login name of the box's keeper")
 	flags.StringVar(&f.ticket, "ticket", "", "ticket with which the box joins a circle")
-	flags.StringVar(&f.zone, "time-zone", "", "such as Europe/Berlin")
-	flags.StringVar(&f.wifi, "wifi", "", "name of the Wi-Fi")
+	flags.StringVar(&f.timeZone, "time-zone", "", "such as Europe/Berlin")
+	flags.StringVar(&f.wifiSSID, "wifi", "", "name of the Wi-Fi")
 	flags.StringVar(&f.country, "country", "", "two letters of the country, for the Wi-Fi")
 	flags.BoolVar(&f.wifiOpen, "wifi-open", false, "that Wi-Fi has no password")
 	flags.BoolVar(&f.wifiHidden, "wifi-hidden", false, "that Wi-Fi does not announce itself")
-	flags.BoolVar(&f.yes, "yes", false, "do not ask before everything on the card is lost")
-	flags.BoolVar(&f.anyDisk, "any-disk", false, "write to a disk that does not look like a card, too")
+	flags.BoolVar(&f.assumeYes, "yes", false, "do not ask before everything on the card is lost")
+	flags.BoolVar(&f.allowAnyDisk, "any-disk", false, "write to a disk that does not look like a card, too")
 	return cmd
 }
 
-func (a *app) flash(cmd *cobra.Command, to string, f flashFlags) error {
-	target, err := flash.Look(os.DirFS("/"), to)
+func (a *app) runFlash(cmd *cobra.Command, targetPath string, f flashFlags) error {
+	target, err := flash.CheckTarget(os.DirFS("/"), targetPath)
 	if err != nil {
-		return flashWords(err)
+		return explainFlashError(err)
 	}
-	if !target.Sure && !f.anyDisk {
-		return flashWords(&flash.Refusal{Sentence: fmt.Sprintf("%s does not look like a card: it is a %s. Nothing was changed. If you are sure, add --any-disk.", target.Path, target.Words)})
+	if !target.LooksLikeCard && !f.allowAnyDisk {
+		return explainFlashError(&flash.RefusedError{Message: fmt.Sprintf("%s does not look like a card: it is a %s. Nothing was changed. If you are sure, add --any-disk.", target.Path, target.Description)})
 	}
-	s, err := a.settings(f)
-	if err != nil {
-		return err
-	}
-	paper, err := newPaper(&s, f.card)
+	s, err := a.buildSeed(f)
 	if err != nil {
 		return err
 	}
-	if err := a.agree(target, f.yes); err != nil {
+	giftCard, err := newGiftCardFile(&s, f.giftCardPath)
+	if err != nil {
 		return err
 	}
-	image, err := a.image(cmd.Context(), f)
+	if err := a.confirmErase(target, f.assumeYes); err != nil {
+		return err
+	}
+	image, err := a.openImage(cmd.Context(), f)
 	if err != nil {
-		return flashWords(err)
+		return explainFlashError(err)
 	}
 	defer image.Close()
-	if err := paper.write(); err != nil {
+	if err := giftCard.write(); err != nil {
 		return err
 	}
-	if err := flash.Write(cmd.Context(), target, image, s, a.tellProgress()); err != nil {
-		paper.drop()
-		return flashWords(err)
+	if err := flash.WriteImage(cmd.Context(), target, image, s, a.progressPrinter()); err != nil {
+		giftCard.remove()
+		return explainFlashError(err)
 	}
-	what := "It was read back and is right. Put it into the box and plug the box in." + paper.words()
+	message := "It was read back and is right. Put it into the box and plug the box in." + giftCard.userMessage()
 	if s.IsZero() {
-		what += " It has no settings: the box waits to be claimed on its page, http://redhen.local/."
+		message += " It has no settings: the box waits to be claimed on its page, http://redhen.local/."
 	}
-	return a.done("The card is written: %s. %s", target.Words, what)
+	return a.printDone("The card is written: %s. %s", target.Description, message)
 }
 
-// image opens the image that is to be written, and looks who signed it.
-func (a *app) image(ctx context.Context, f flashFlags) (image *os.File, err error) {
+// openImage opens the image that is to be written, and looks who signed it.
+func (a *app) openImage(ctx context.Context, f flashFlags) (image *os.File, err error) {
 	switch {
 	case f.image == "own":
-		return a.ownImage(ctx)
-	case flash.IsAddress(f.image):
-		image, err = flash.Fetch(ctx, f.image, f.sum, a.tellProgress())
+		return a.imageOfRunningSystem(ctx)
+	case flash.IsURL(f.image):
+		image, err = flash.DownloadImage(ctx, f.image, f.imageSHA256, a.progressPrinter())
 	default:
-		image, err = flash.Open(ctx, f.image)
+		image, err = flash.OpenImage(ctx, f.image)
 	}
-	if err != nil || f.unsigned {
+	if err != nil || f.allowUnsigned {
 		return image, err
 	}
-	keys, err := signers(f.keys)
+	keys, err := loadSigningKeys(f.signingKeyFiles)
 	if err == nil {
-		err = flash.Signed(ctx, image, keys...)
+		err = flash.CheckSignature(ctx, image, keys...)
 	}
 	if err != nil {
 		image.Close()
@@ -126,40 +126,40 @@ func (a *app) image(ctx context.Context, f flashFlags) (image *os.File, err erro
 	return image, nil
 }
 
-// signers are the keys in files or, without any, those that this box trusts.
-func signers(files []string) (keys []ed25519.PublicKey, err error) {
+// loadSigningKeys are the keys in files or, without any, those that this box trusts.
+func loadSigningKeys(files []string) (keys []ed25519.PublicKey, err error) {
 	for _, path := range files {
-		k, err := flash.ReadKey(path)
+		k, err := flash.ReadPublicKey(path)
 		if err != nil {
 			return nil, err
 		}
 		keys = append(keys, k)
 	}
-	if here, err := update.Here(); err == nil && len(files) == 0 {
-		return here.Keys, nil
+	if here, err := update.LocalConfig(); err == nil && len(files) == 0 {
+		return here.TrustedKeys, nil
 	}
 	return keys, nil
 }
 
-// ownImage makes an image of the system that runs here.
-func (a *app) ownImage(ctx context.Context) (*os.File, error) {
-	here, err := update.Here()
+// imageOfRunningSystem makes an image of the system that runs here.
+func (a *app) imageOfRunningSystem(ctx context.Context) (*os.File, error) {
+	here, err := update.LocalConfig()
 	if err != nil {
-		return nil, &flash.Refusal{Sentence: fmt.Sprintf("This machine does not run from a card, so there is nothing to write another from (%v). Nothing was changed. Name an image with --image.", err)}
+		return nil, &flash.RefusedError{Message: fmt.Sprintf("This machine does not run from a card, so there is nothing to write another from (%v). Nothing was changed. Name an image with --image.", err)}
 	}
-	own, _ := here.Card()
-	return flash.OwnOf(here.Running, own.Running(), own.Boot, own.Root(own.Running()), a.state).Image(ctx)
+	own, _ := here.CardSystem()
+	return flash.NewRunningSystem(here.Running, own.RunningSlot(), own.BootDir, own.RootDevice(own.RunningSlot()), a.stateDir).BuildImage(ctx)
 }
 
-// settings makes the seed of the flags, checked as the box will check it.
-func (a *app) settings(f flashFlags) (seed.Seed, error) {
+// buildSeed makes the seed of the flags, checked as the box will check it.
+func (a *app) buildSeed(f flashFlags) (seed.Seed, error) {
 	s := seed.Seed{
-		Circle: f.circle, House: f.house, Box: f.box, Keeper: f.keeper, Ticket: seed.Secret(f.ticket), TimeZone: f.zone, Country: f.country,
+		CircleName: f.circle, HouseName: f.house, BoxName: f.box, KeeperLogin: f.keeper, Ticket: seed.Secret(f.ticket), TimeZone: f.timeZone, Country: f.country,
 	}
-	if f.wifi != "" {
-		w := seed.Wifi{SSID: f.wifi, Hidden: f.wifiHidden}
+	if f.wifiSSID != "" {
+		w := seed.Wifi{SSID: f.wifiSSID, Hidden: f.wifiHidden}
 		if !f.wifiOpen {
-			password, err := a.password("Password of the Wi-Fi " + f.wifi)
+			password, err := a.readPassword("Password of the Wi-Fi " + f.wifiSSID)
 			if err != nil {
 				return s, err
 			}
@@ -167,55 +167,55 @@ func (a *app) settings(f flashFlags) (seed.Seed, error) {
 		}
 		s.Wifi = []seed.Wifi{w}
 	}
-	s, problems := seed.ParseRedhen(seed.Render(s))
+	s, problems := seed.ParseRedhenTOML(seed.EncodeTOML(s))
 	if len(problems) > 0 {
-		return s, &usageError{errors.New(firstboot.Explain(i18n.English(), problems[0]))}
+		return s, &usageError{errors.New(firstboot.DescribeSeedProblem(i18n.English(), problems[0]))}
 	}
-	if f.settings == "" {
+	if f.settingsFile == "" {
 		return s, nil
 	}
-	b, err := atomicfile.Read(f.settings, seed.MaxFile)
+	b, err := atomicfile.Read(f.settingsFile, seed.MaxFileSize)
 	if err != nil {
 		return s, &usageError{fmt.Errorf("--settings: %w", err)}
 	}
-	file, problems := seed.ParseRedhen(b)
+	file, problems := seed.ParseRedhenTOML(b)
 	if len(problems) > 0 {
-		return s, &usageError{errors.New(firstboot.Explain(i18n.English(), problems[0]))}
+		return s, &usageError{errors.New(firstboot.DescribeSeedProblem(i18n.English(), problems[0]))}
 	}
-	return s.Over(file), nil
+	return s.MergeOver(file), nil
 }
 
-// agree asks at a keyboard whether everything on a card may be lost.
-func (a *app) agree(t flash.Target, yes bool) error {
-	if yes || !t.Device {
+// confirmErase asks at a keyboard whether everything on a card may be lost.
+func (a *app) confirmErase(t flash.Target, assumeYes bool) error {
+	if assumeYes || !t.IsDevice {
 		return nil
 	}
-	if t.Box {
-		fmt.Fprintln(a.err, "A box has kept its data there. What no other house keeps of that is lost with it.")
+	if t.HasBoxData {
+		fmt.Fprintln(a.stderr, "A box has kept its data there. What no other house keeps of that is lost with it.")
 	}
-	fmt.Fprintf(a.err, "Everything on %s (%s) will be lost. Write to it? Type yes: ", t.Path, t.Words)
-	line, _ := a.password("Type yes") // no line is no yes
+	fmt.Fprintf(a.stderr, "Everything on %s (%s) will be lost. Write to it? Type yes: ", t.Path, t.Description)
+	line, _ := a.readPassword("Type yes") // no line is no yes
 	if strings.TrimSpace(line) == "yes" {
 		return nil
 	}
-	return &api.Error{Code: "not-agreed", Sentence: "Nothing was written. Type yes when asked, or add --yes."}
+	return &api.Error{Code: "not-agreed", Message: "Nothing was written. Type yes when asked, or add --yes."}
 }
 
-// tellProgress tells how far it is, in steps of ten per cent.
-func (a *app) tellProgress() card.Progress {
+// progressPrinter tells how far it is, in steps of ten per cent.
+func (a *app) progressPrinter() card.ProgressFunc {
 	last := ""
-	return func(stage card.Stage, done, size int64) {
+	return func(stage card.WriteStage, done, size int64) {
 		if now := fmt.Sprintf("%s: %d %%", stage, done*10/size*10); now != last {
 			last = now
-			fmt.Fprintln(a.err, now)
+			fmt.Fprintln(a.stderr, now)
 		}
 	}
 }
 
-// flashWords turns an error of the flash package into a person's words.
-func flashWords(err error) error {
-	if r, ok := errors.AsType[*flash.Refusal](err); ok {
-		return &api.Error{Code: "refused", Sentence: r.Sentence}
+// explainFlashError turns an error of the flash package into a person's words.
+func explainFlashError(err error) error {
+	if r, ok := errors.AsType[*flash.RefusedError](err); ok {
+		return &api.Error{Code: "refused", Message: r.Message}
 	}
-	return &api.Error{Code: "flash", Sentence: flash.Explain(err)}
+	return &api.Error{Code: "flash", Message: flash.ExplainWriteError(err)}
 }

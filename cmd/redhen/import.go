@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	bring "redhen/appliance/feature/importer"
+	"redhen/appliance/feature/importer"
 	"redhen/appliance/feature/importer/sourcefs"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
@@ -23,7 +23,7 @@ import (
 )
 
 func (a *app) importCommand() *cobra.Command {
-	i := &importer{app: a, w: i18n.English()}
+	i := &photoImporter{app: a, translator: i18n.English()}
 	var undo string
 	cmd := &cobra.Command{
 		Use: "import DIR|ZIP...", Short: "Bring in the photos of a disk, a Google Takeout or an iCloud export",
@@ -33,39 +33,39 @@ func (a *app) importCommand() *cobra.Command {
 			if (len(args) == 0) == (undo == "") {
 				return &usageError{errors.New("name a folder or zips, or else an import to --undo")}
 			}
-			if err := i.choose(cmd.Context()); err != nil {
+			if err := i.selectSpace(cmd.Context()); err != nil {
 				return err
 			}
 			if undo != "" {
-				return i.undo(cmd.Context(), bring.ID(undo))
+				return i.undo(cmd.Context(), importer.ID(undo))
 			}
 			return i.run(cmd.Context(), args)
 		},
 	}
 	cmd.Flags().StringVar(&i.space, "for", "", "login name of the person whose photos they are; needed where the circle has several")
-	cmd.Flags().BoolVar(&i.yes, "yes", false, "do not ask before it begins")
+	cmd.Flags().BoolVar(&i.assumeYes, "yes", false, "do not ask before it begins")
 	cmd.Flags().StringVar(&undo, "undo", "", "remove what came with the import of this name")
 	return cmd
 }
 
-// importer reads photos on this machine and sends them to the box, which may see no disks.
-type importer struct {
+// photoImporter reads photos on this machine and sends them to the box, which may see no disks.
+type photoImporter struct {
 	*app
-	w     *i18n.Words
-	space string
-	yes   bool
-	to    api.Photos
+	translator *i18n.Translator
+	space      string
+	assumeYes  bool
+	photoStore api.ImportClient
 }
 
-// choose finds out whose photos they are.
-func (i *importer) choose(ctx context.Context) error {
-	all, err := i.box().Spaces(ctx)
+// selectSpace finds out whose photos they are.
+func (i *photoImporter) selectSpace(ctx context.Context) error {
+	all, err := i.apiClient().Spaces(ctx)
 	if err != nil {
 		return err
 	}
 	var names []string
 	for _, sp := range all {
-		if !sp.Site {
+		if !sp.IsSite {
 			names = append(names, sp.Name)
 		}
 	}
@@ -73,14 +73,14 @@ func (i *importer) choose(ctx context.Context) error {
 		i.space = names[0]
 	}
 	if !slices.Contains(names, i.space) {
-		return &usageError{fmt.Errorf("say with --for whose photos they are; the circle has: %s", i.w.List(names))}
+		return &usageError{fmt.Errorf("say with --for whose photos they are; the circle has: %s", i.translator.JoinList(names))}
 	}
-	i.to = i.box().Photos(i.space)
+	i.photoStore = i.apiClient().NewImportClient(i.space)
 	return nil
 }
 
-// sources returns the paths of what was named, and what to call them together.
-func sources(args []string) (paths []string, title string, err error) {
+// resolveImportSources returns the paths of what was named, and what to call them together.
+func resolveImportSources(args []string) (paths []string, title string, err error) {
 	for _, arg := range args {
 		p, err := filepath.Abs(arg)
 		if err == nil {
@@ -92,11 +92,11 @@ func sources(args []string) (paths []string, title string, err error) {
 		paths = append(paths, p)
 	}
 	slices.Sort(paths)
-	return slices.Compact(paths), bring.Title(filepath.Base(paths[0])), nil
+	return slices.Compact(paths), importer.SourceTitle(filepath.Base(paths[0])), nil
 }
 
-// stays returns what reports whether the paths are still what they are now: an unplugged disk leaves an empty folder.
-func stays(paths []string) func() bool {
+// sourcesPresentFunc returns what reports whether the paths are still what they are now: an unplugged disk leaves an empty folder.
+func sourcesPresentFunc(paths []string) func() bool {
 	before := make([]os.FileInfo, len(paths))
 	for n, p := range paths {
 		before[n], _ = os.Stat(p) // nil is like nothing
@@ -111,143 +111,145 @@ func stays(paths []string) func() bool {
 	}
 }
 
-func (i *importer) run(ctx context.Context, args []string) error {
-	paths, title, err := sources(args)
+func (i *photoImporter) run(ctx context.Context, args []string) error {
+	paths, title, err := resolveImportSources(args)
 	if err != nil {
 		return err
 	}
-	there, err := i.to.Destination(ctx)
+	destination, err := i.photoStore.ImportTarget(ctx)
 	if err != nil {
 		return err
 	}
-	cfg := bring.Config{Source: sourcefs.Folder("/"), Names: paths, There: stays(paths), Store: i.to}
-	cfg.Tell = i.now(func(t bring.Tally, _ time.Duration) string { return bring.Counted(i.w, "bring.looked", t.Seen) })
-	plan, err := bring.Look(ctx, cfg)
+	cfg := importer.Config{Source: sourcefs.LocalDir("/"), Paths: paths, IsSourcePresent: sourcesPresentFunc(paths), Store: i.photoStore}
+	cfg.OnProgress = i.throttledProgress(func(t importer.Stats, _ time.Duration) string {
+		return importer.TranslateCount(i.translator, "bring.looked", t.Scanned)
+	})
+	plan, err := importer.Scan(ctx, cfg)
 	if err != nil {
-		return i.trouble(err, bring.Tally{})
+		return i.explainError(err, importer.Stats{})
 	}
-	if err := i.ask(plan); err != nil {
+	if err := i.confirmPlan(plan); err != nil {
 		return err
 	}
-	cfg.Tell = i.now(i.far(plan.Tally))
+	cfg.OnProgress = i.throttledProgress(i.copyProgressFormatter(plan.Stats))
 	err = plan.Copy(ctx, cfg)
-	last, done := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // what came can be undone, however it ended
-	defer done()
-	report, unwritten := plan.Report(last, i.to, cmp.Or(i18n.Named(there.Language), i.w), title)
-	if err = cmp.Or(err, unwritten); err != nil {
-		return i.trouble(err, plan.Tally)
+	reportCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // what came can be undone, however it ended
+	defer cancel()
+	report, reportErr := plan.SaveReport(reportCtx, i.photoStore, cmp.Or(i18n.ForLanguage(destination.Language), i.translator), title)
+	if err = cmp.Or(err, reportErr); err != nil {
+		return i.explainError(err, plan.Stats)
 	}
-	return i.end(ctx, plan, report)
+	return i.printSummary(ctx, plan, report)
 }
 
-// ask says what was found, and returns nil for a yes.
-func (i *importer) ask(plan *bring.Plan) error {
-	said := strings.Join(append([]string{plan.Found(i.w)}, plan.Before(i.w)...), "\n")
-	if plan.Photos+plan.Films == 0 {
-		return &api.Error{Code: "import", Sentence: said + i.unread(plan)}
+// confirmPlan says what was found, and returns nil for a yes.
+func (i *photoImporter) confirmPlan(plan *importer.Plan) error {
+	text := strings.Join(append([]string{plan.ContentsMessage(i.translator)}, plan.PreviewMessages(i.translator)...), "\n")
+	if plan.Photos+plan.Videos == 0 {
+		return &api.Error{Code: "import", Message: text + i.describeUnreadable(plan)}
 	}
-	fmt.Fprintln(printable{i.err}, said)
-	if i.yes || !plan.Work() {
+	fmt.Fprintln(sanitizingWriter{i.stderr}, text)
+	if i.assumeYes || !plan.HasWork() {
 		return nil
 	}
-	fmt.Fprintf(printable{i.err}, "Bring them in for %s? Type yes: ", i.space)
-	line, _ := bufio.NewReader(io.LimitReader(i.stdin, maxPassword)).ReadString('\n') // no line is no yes
+	fmt.Fprintf(sanitizingWriter{i.stderr}, "Bring them in for %s? Type yes: ", i.space)
+	line, _ := bufio.NewReader(io.LimitReader(i.stdin, maxPasswordBytes)).ReadString('\n') // no line is no yes
 	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line))) {
-		return &api.Error{Code: "import", Sentence: "Nothing was brought in. To have it done, type yes, or add --yes."}
+		return &api.Error{Code: "import", Message: "Nothing was brought in. To have it done, type yes, or add --yes."}
 	}
 	return nil
 }
 
-// tellEvery is how often it is said how far an import is.
-const tellEvery = 5 * time.Second
+// importProgressInterval is how often it is said how far an import is.
+const importProgressInterval = 5 * time.Second
 
-// now returns what prints a line from time to time.
-func (i *importer) now(line func(t bring.Tally, took time.Duration) string) func(bring.Tally) {
-	begun := time.Now()
-	last := begun
-	return func(t bring.Tally) {
-		if time.Since(last) >= tellEvery {
+// throttledProgress returns what prints a line from time to time.
+func (i *photoImporter) throttledProgress(line func(t importer.Stats, elapsed time.Duration) string) func(importer.Stats) {
+	start := time.Now()
+	last := start
+	return func(t importer.Stats) {
+		if time.Since(last) >= importProgressInterval {
 			last = time.Now()
-			fmt.Fprintln(printable{i.err}, line(t, last.Sub(begun)))
+			fmt.Fprintln(sanitizingWriter{i.stderr}, line(t, last.Sub(start)))
 		}
 	}
 }
 
-func (i *importer) far(first bring.Tally) func(bring.Tally, time.Duration) string {
-	return func(t bring.Tally, took time.Duration) string {
-		if rest, ok := t.Rest(first, took); ok {
-			return t.Far(i.w) + " " + bring.Ready(i.w, time.Now(), rest)
+func (i *photoImporter) copyProgressFormatter(initial importer.Stats) func(importer.Stats, time.Duration) string {
+	return func(t importer.Stats, elapsed time.Duration) string {
+		if remaining, ok := t.EstimateRemaining(initial, elapsed); ok {
+			return t.ProgressMessage(i.translator) + " " + importer.FinishTimeMessage(i.translator, time.Now(), remaining)
 		}
-		return t.Far(i.w)
+		return t.ProgressMessage(i.translator)
 	}
 }
 
-// trouble puts into words why an import did not end.
-func (i *importer) trouble(err error, t bring.Tally) error {
+// explainError puts into words why an import did not end.
+func (i *photoImporter) explainError(err error, t importer.Stats) error {
 	const again = " Then run the same command again: it goes on."
 	switch {
 	case errors.Is(err, space.ErrFull):
-		return &api.Error{Code: api.CodeFull, Sentence: fmt.Sprintf("%s The rest does not fit. Make %s of room on the box.%s", t.Far(i.w), i.w.Bytes(t.Lacks), again)}
-	case errors.Is(err, bring.ErrGone):
-		return &api.Error{Code: "import", Sentence: "What was being read is not there any more. What came stays. Plug the disk in." + again}
-	case errors.Is(err, bring.ErrTooMany):
-		return &api.Error{Code: "import", Sentence: bring.Counted(i.w, "bring.too-many", bring.MaxPhotos)}
+		return &api.Error{Code: api.CodeDiskFull, Message: fmt.Sprintf("%s The rest does not fit. Make %s of room on the box.%s", t.ProgressMessage(i.translator), i.translator.FormatBytes(t.ShortfallBytes), again)}
+	case errors.Is(err, importer.ErrSourceGone):
+		return &api.Error{Code: "import", Message: "What was being read is not there any more. What came stays. Plug the disk in." + again}
+	case errors.Is(err, importer.ErrTooManyPhotos):
+		return &api.Error{Code: "import", Message: importer.TranslateCount(i.translator, "bring.too-many", importer.MaxPhotos)}
 	}
 	return err
 }
 
-// end says what became of all, and last what could not be read.
-func (i *importer) end(ctx context.Context, plan *bring.Plan, report string) error {
-	r, err := i.box().Status(ctx)
-	lines := append(plan.After(i.w), "The report is "+report[1:]+".")
-	if plan.Came > 0 {
+// printSummary says what became of all, and last what could not be read.
+func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, report string) error {
+	r, err := i.apiClient().Status(ctx)
+	lines := append(plan.ResultMessages(i.translator), "The report is "+report[1:]+".")
+	if plan.Imported > 0 {
 		lines = append(lines, fmt.Sprintf("To take it back: redhen import --for %s --undo %s", i.space, plan.ID))
 	}
-	safe := err == nil && bring.Safe(r, i.space)
-	said := strings.Join(append(lines, plan.Erasing(i.w, safe)), "\n")
-	if plan.Unread > 0 {
-		return &api.Error{Code: "import", Sentence: said + i.unread(plan)}
+	safe := err == nil && importer.IsReplicated(r, i.space)
+	text := strings.Join(append(lines, plan.EraseAdvice(i.translator, safe)), "\n")
+	if plan.Unreadable > 0 {
+		return &api.Error{Code: "import", Message: text + i.describeUnreadable(plan)}
 	}
 	switch {
-	case safe || plan.Partial():
-	case err == nil && bring.Alone(r):
-		said += " " + i.w.Say("bring.step.alone")
+	case safe || plan.IsExportIncomplete():
+	case err == nil && importer.IsSingleHouse(r):
+		text += " " + i.translator.Translate("bring.step.alone")
 	default:
-		said += " redhen status says when."
+		text += " redhen status says when."
 	}
-	return i.show(struct {
-		bring.Tally
+	return i.printResult(struct {
+		importer.Stats
 		Report string `json:"report"`
 		Safe   bool   `json:"safe"`
-	}{plan.Tally, report, safe}, func(w io.Writer) { fmt.Fprintln(w, said) })
+	}{plan.Stats, report, safe}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
-func (i *importer) unread(plan *bring.Plan) string {
-	if plan.Unread == 0 {
+func (i *photoImporter) describeUnreadable(plan *importer.Plan) string {
+	if plan.Unreadable == 0 {
 		return ""
 	}
-	lines := []string{"\n" + i.w.Say("bring.report.unread")}
-	for _, m := range plan.UnreadNames {
-		lines = append(lines, m.Say(i.w))
+	lines := []string{"\n" + i.translator.Translate("bring.report.unread")}
+	for _, m := range plan.UnreadableFiles {
+		lines = append(lines, m.Describe(i.translator))
 	}
 	return strings.Join(lines, "\n  ")
 }
 
-func (i *importer) undo(ctx context.Context, id bring.ID) error {
-	known, err := i.to.Imports(ctx)
+func (i *photoImporter) undo(ctx context.Context, id importer.ID) error {
+	known, err := i.photoStore.ListImports(ctx)
 	if err != nil {
 		return err
 	}
-	done, err := i.to.Undo(ctx, id)
+	result, err := i.photoStore.UndoImport(ctx, id)
 	if err != nil {
 		return err
 	}
-	if done == (bring.Undone{}) && !slices.ContainsFunc(known, func(k api.Import) bool { return k.ID == id }) {
-		said := fmt.Sprintf("Nothing of %s came with an import of that name. Nothing was changed.", i.space)
+	if result == (importer.UndoResult{}) && !slices.ContainsFunc(known, func(k api.PastImport) bool { return k.ID == id }) {
+		text := fmt.Sprintf("Nothing of %s came with an import of that name. Nothing was changed.", i.space)
 		for _, k := range known {
-			said += fmt.Sprintf("\n  %s  %s", k.ID, k.Report[1:])
+			text += fmt.Sprintf("\n  %s  %s", k.ID, k.ReportPath[1:])
 		}
-		return &api.Error{Code: "import", Sentence: said}
+		return &api.Error{Code: "import", Message: text}
 	}
-	return i.done("%s", strings.Join(done.Say(i.w), " "))
+	return i.printDone("%s", strings.Join(result.Describe(i.translator), " "))
 }

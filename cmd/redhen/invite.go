@@ -18,25 +18,25 @@ func (a *app) inviteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "invite", Short: "Invite boxes and people, and let them in", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, box := cmd.Context(), a.box()
+			ctx, box := cmd.Context(), a.apiClient()
 			switch {
 			case approve != "":
-				if err := box.Approve(ctx, approve); err != nil {
+				if err := box.ApproveBox(ctx, approve); err != nil {
 					return err
 				}
-				return a.done("%s is in the circle.", approve)
+				return a.printDone("%s is in the circle.", approve)
 			case reject != "":
-				if err := box.Reject(ctx, reject); err != nil {
+				if err := box.RejectBox(ctx, reject); err != nil {
 					return err
 				}
-				return a.done("%s was refused. Its ticket stays open for the right box.", reject)
+				return a.printDone("%s was refused. Its ticket stays open for the right box.", reject)
 			case revoke != "":
-				if err := box.Revoke(ctx, revoke); err != nil {
+				if err := box.RevokeTicket(ctx, revoke); err != nil {
 					return err
 				}
-				return a.done("The invite was taken back.")
+				return a.printDone("The invite was taken back.")
 			case pending:
-				return a.showPending(ctx)
+				return a.printPendingInvites(ctx)
 			}
 			return &usageError{fmt.Errorf("say what: invite box, invite account NAME, --pending, --approve, --reject or --revoke")}
 		},
@@ -51,31 +51,31 @@ func (a *app) inviteCommand() *cobra.Command {
 }
 
 func (a *app) inviteBoxCommand() *cobra.Command {
-	var ask api.BoxInvite
-	var life time.Duration
+	var request api.InviteBoxRequest
+	var validFor time.Duration
 	cmd := &cobra.Command{
 		Use: "box", Short: "Make a ticket for one box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			ask.Seconds = int64(life / time.Second)
-			t, err := a.box().InviteBox(cmd.Context(), ask)
+			request.LifetimeSeconds = int64(validFor / time.Second)
+			t, err := a.apiClient().InviteBox(cmd.Context(), request)
 			if err != nil {
 				return err
 			}
-			return a.show(t, func(w io.Writer) { tellTicket(w, t, ask.Waived) })
+			return a.printResult(t, func(w io.Writer) { printTicket(w, t, request.AutoApprove) })
 		},
 	}
-	cmd.Flags().BoolVar(&ask.Waived, "waived", false, "let the box in without asking: for scripts and gifts")
-	cmd.Flags().DurationVar(&life, "for", 0, "how long it is good (default 10m)")
+	cmd.Flags().BoolVar(&request.AutoApprove, "waived", false, "let the box in without asking: for scripts and gifts")
+	cmd.Flags().DurationVar(&validFor, "for", 0, "how long it is good (default 10m)")
 	return cmd
 }
 
-func tellTicket(w io.Writer, t api.Ticket, waived bool) {
-	if code, err := qr.Draw(t.Link); err == nil {
+func printTicket(w io.Writer, t api.Ticket, waived bool) {
+	if code, err := qr.Encode(t.Link); err == nil {
 		fmt.Fprintln(w, code.Terminal())
 	}
 	fmt.Fprintf(w, "Ticket:  %s\nLink:    %s\nID:      %s\nIt is for one box, and good until %s.\n", t.Text, t.Link, t.ID, t.Expires.Format("15:04 on 2 January"))
-	if t.Image != "" {
-		fmt.Fprintln(w, t.Image)
+	if t.VersionHint != "" {
+		fmt.Fprintln(w, t.VersionHint)
 	}
 	if waived {
 		fmt.Fprintln(w, "Whoever has it gets in without being asked: give it to the right person only.")
@@ -88,49 +88,49 @@ func (a *app) inviteAccountCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "account NAME", Short: "Invite a person who needs no box", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ask := api.PersonInvite{FullName: args[0]} // their page suggests a login name that is free
-			inv, err := a.box().InviteAccount(cmd.Context(), ask)
+			request := api.InviteUserRequest{FullName: args[0]} // their page suggests a login name that is free
+			inv, err := a.apiClient().InviteAccount(cmd.Context(), request)
 			if err != nil {
 				return err
 			}
-			me, err := a.box().Box(cmd.Context())
+			me, err := a.apiClient().BoxInfo(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return a.show(inv, func(w io.Writer) {
+			return a.printResult(inv, func(w io.Writer) {
 				fmt.Fprintf(w, "%s makes an account here, or at the same path of any other box of the circle:\n\n    %swelcome/%s\n\nIt is for one person, and good until %s.\n",
-					args[0], pageLink(me.Pages), inv.Code, inv.Expires.Format("15:04 on 2 January"))
+					args[0], localWebURL(me.WebAddress), inv.Code, inv.Expires.Format("15:04 on 2 January"))
 			})
 		},
 	}
 }
 
-func (a *app) showPending(ctx context.Context) error {
-	inv, err := a.box().Invites(ctx)
+func (a *app) printPendingInvites(ctx context.Context) error {
+	inv, err := a.apiClient().Invites(ctx)
 	if err != nil {
 		return err
 	}
-	circles, _ := a.box().Marriage(ctx) // a box of an earlier release has none
-	return a.show(inv, func(w io.Writer) {
-		tellSuitors(w, circles.Suitors)
-		if len(inv.Waiting)+len(circles.Suitors) == 0 {
+	merge, _ := a.apiClient().MergeStatus(ctx) // a box of an earlier release has none
+	return a.printResult(inv, func(w io.Writer) {
+		printMergeApplicants(w, merge.Applicants)
+		if len(inv.PendingBoxes)+len(merge.Applicants) == 0 {
 			fmt.Fprintln(w, "Nobody waits to be let in.")
 		}
-		for _, b := range inv.Waiting {
-			if b.TooOld {
+		for _, b := range inv.PendingBoxes {
+			if b.NeedsUpdate {
 				fmt.Fprintf(w, "%s at %s was given up, and is back with all it has. It is too old to come home: redhen status says what to do.\n\n", b.Box, b.House)
 				continue
 			}
-			if b.Back {
-				fmt.Fprintf(w, "%s at %s was given up, and is back since %s with all it has. Let it come home with redhen invite --approve %s.\n\n", b.Box, b.House, b.Since.Format("15:04"), b.Box)
+			if b.IsRejoining {
+				fmt.Fprintf(w, "%s at %s was given up, and is back since %s with all it has. Let it come home with redhen invite --approve %s.\n\n", b.Box, b.House, b.WaitingSince.Format("15:04"), b.Box)
 				continue
 			}
 			whose := "kept by "
-			if b.Gift {
+			if b.IsGift {
 				whose = "a gift for "
 			}
-			fmt.Fprintf(w, "%s at %s, %s, waits since %s (ID %s):\n\n    %s\n\n", b.Box, b.House, whose+b.Keeper, b.Since.Format("15:04"), b.ID, wordsLine(b.Words))
-			if b.Known {
+			fmt.Fprintf(w, "%s at %s, %s, waits since %s (ID %s):\n\n    %s\n\n", b.Box, b.House, whose+b.Keeper, b.WaitingSince.Format("15:04"), b.ID, formatVerificationWords(b.VerificationWords))
+			if b.KeeperHasAccount {
 				fmt.Fprintf(w, "%s is in the circle already, and gave the right password.\n", b.Keeper)
 			}
 			if b.SameHouse {
@@ -140,12 +140,12 @@ func (a *app) showPending(ctx context.Context) error {
 		for _, t := range inv.Tickets {
 			if t.State == "open" {
 				what := "An invite"
-				if t.Gift != "" {
-					what = "The gift for " + t.Gift
+				if t.GiftHouse != "" {
+					what = "The gift for " + t.GiftHouse
 				}
 				fmt.Fprintf(w, "%s is open until %s (ID %s).\n", what, t.Expires.Format("15:04 on 2 January"), t.ID)
 			}
 		}
-		tellFaults(w, inv.Outdated)
+		printFaults(w, inv.OutdatedBoxes)
 	})
 }

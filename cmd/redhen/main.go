@@ -20,24 +20,24 @@ func main() {
 	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the process at once
 	err := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	if err != nil {
-		fmt.Fprintln(printable{os.Stderr}, "redhen:", sentence(err))
+		fmt.Fprintln(sanitizingWriter{os.Stderr}, "redhen:", userMessage(err))
 	}
 	os.Exit(exitCode(err))
 }
 
 // run carries one command out.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	if len(args) == 1 && args[0] == thumbnail.Command { // for a box, not for people
-		return thumbnail.Serve(stdin, stdout)
+	if len(args) == 1 && args[0] == thumbnail.ChildCommand { // for a box, not for people
+		return thumbnail.RunChild(stdin, stdout)
 	}
-	a := &app{args: args, stdin: stdin, out: stdout, err: stderr}
+	a := &app{args: args, stdin: stdin, stdout: stdout, stderr: stderr}
 	root := a.rootCommand()
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)
-	if err != nil && !a.ran {
+	if err != nil && !a.commandStarted {
 		err = &usageError{err}
 	}
 	return err

@@ -27,13 +27,13 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
-			"exits": exits, "until": until, "awaitbox": awaitBox, "upload": upload, "ticket": ticket, "awaitwaiting": awaitWaiting, "awaitcircle": awaitCircle,
+			"exits": scriptExpectExitCode, "until": scriptRetryUntilMatch, "awaitbox": scriptWaitForBox, "upload": scriptUpload, "ticket": scriptCreateTicket, "awaitwaiting": scriptWaitForJoinRequest, "awaitcircle": scriptWaitForCircle,
 		},
 	})
 }
 
-// exits N PROGRAM ARGS…: the program ends with that exit code.
-func exits(ts *testscript.TestScript, neg bool, args []string) {
+// scriptExpectExitCode N PROGRAM ARGS…: the program ends with that exit code.
+func scriptExpectExitCode(ts *testscript.TestScript, neg bool, args []string) {
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
 	err = ts.Exec(args[1], args[2:]...)
@@ -48,12 +48,12 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// until PATTERN PROGRAM ARGS…: the program says so in the end, on either output. What one
+// scriptRetryUntilMatch PATTERN PROGRAM ARGS…: the program says so in the end, on either output. What one
 // box has done another one hears of a little later.
-func until(ts *testscript.TestScript, _ bool, args []string) {
+func scriptRetryUntilMatch(ts *testscript.TestScript, _ bool, args []string) {
 	wanted, err := regexp.Compile("(?m)" + args[0])
 	ts.Check(err)
-	retry(ts, args[0], func(context.Context) error {
+	retryUntilSuccess(ts, args[0], func(context.Context) error {
 		err := ts.Exec(args[1], args[2:]...)
 		if wanted.MatchString(ts.ReadFile("stdout")) || wanted.MatchString(ts.ReadFile("stderr")) {
 			return nil
@@ -62,18 +62,18 @@ func until(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// awaitBox DIR: a box answers on the state directory.
-func awaitBox(ts *testscript.TestScript, _ bool, args []string) {
-	retry(ts, "box on "+args[0], func(ctx context.Context) error {
-		_, err := api.NewClient(ts.MkAbs(args[0])).Box(ctx)
+// scriptWaitForBox DIR: a box answers on the state directory.
+func scriptWaitForBox(ts *testscript.TestScript, _ bool, args []string) {
+	retryUntilSuccess(ts, "box on "+args[0], func(ctx context.Context) error {
+		_, err := api.NewClient(ts.MkAbs(args[0])).BoxInfo(ctx)
 		return err
 	})
 }
 
-// awaitCircle DIR: the box is in a circle, and knows it.
-func awaitCircle(ts *testscript.TestScript, _ bool, args []string) {
-	retry(ts, args[0]+" in a circle", func(ctx context.Context) error {
-		b, err := api.NewClient(ts.MkAbs(args[0])).Box(ctx)
+// scriptWaitForCircle DIR: the box is in a circle, and knows it.
+func scriptWaitForCircle(ts *testscript.TestScript, _ bool, args []string) {
+	retryUntilSuccess(ts, args[0]+" in a circle", func(ctx context.Context) error {
+		b, err := api.NewClient(ts.MkAbs(args[0])).BoxInfo(ctx)
 		if err == nil && !b.Claimed {
 			err = errors.New("not yet")
 		}
@@ -81,11 +81,11 @@ func awaitCircle(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// awaitWaiting DIR BOX: a box of that name waits to be let in.
-func awaitWaiting(ts *testscript.TestScript, _ bool, args []string) {
-	retry(ts, args[1]+" at the door", func(ctx context.Context) error {
+// scriptWaitForJoinRequest DIR BOX: a box of that name waits to be let in.
+func scriptWaitForJoinRequest(ts *testscript.TestScript, _ bool, args []string) {
+	retryUntilSuccess(ts, args[1]+" at the door", func(ctx context.Context) error {
 		inv, err := api.NewClient(ts.MkAbs(args[0])).Invites(ctx)
-		for _, w := range inv.Waiting {
+		for _, w := range inv.PendingBoxes {
 			if w.Box == args[1] {
 				return nil
 			}
@@ -94,9 +94,9 @@ func awaitWaiting(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-func retry(ts *testscript.TestScript, what string, try func(context.Context) error) {
-	ctx, end := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer end()
+func retryUntilSuccess(ts *testscript.TestScript, what string, try func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
 	for {
 		err := try(ctx)
 		if err == nil {
@@ -109,16 +109,16 @@ func retry(ts *testscript.TestScript, what string, try func(context.Context) err
 	}
 }
 
-// upload DIR LOGIN PASSWORD PATH TEXT: puts a line as a file through the box's WebDAV door;
+// scriptUpload DIR LOGIN PASSWORD PATH TEXT: puts a line as a file through the box's WebDAV door;
 // without TEXT makes a folder.
-func upload(ts *testscript.TestScript, _ bool, args []string) {
-	box, err := api.NewClient(ts.MkAbs(args[0])).Box(context.Background())
+func scriptUpload(ts *testscript.TestScript, _ bool, args []string) {
+	box, err := api.NewClient(ts.MkAbs(args[0])).BoxInfo(context.Background())
 	ts.Check(err)
 	method, body := "MKCOL", ""
 	if len(args) > 4 {
 		method, body = http.MethodPut, args[4]+"\n"
 	}
-	req, err := http.NewRequest(method, "http://"+box.Pages+"/dav/"+args[1]+args[3], strings.NewReader(body))
+	req, err := http.NewRequest(method, "http://"+box.WebAddress+"/dav/"+args[1]+args[3], strings.NewReader(body))
 	ts.Check(err)
 	req.SetBasicAuth(args[1], args[2])
 	resp, err := http.DefaultClient.Do(req)
@@ -129,9 +129,9 @@ func upload(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// ticket DIR NAME [waived]: makes a ticket and puts it into the variables NAME and NAME_ID.
-func ticket(ts *testscript.TestScript, _ bool, args []string) {
-	t, err := api.NewClient(ts.MkAbs(args[0])).InviteBox(context.Background(), api.BoxInvite{Waived: len(args) > 2})
+// scriptCreateTicket DIR NAME [waived]: makes a ticket and puts it into the variables NAME and NAME_ID.
+func scriptCreateTicket(ts *testscript.TestScript, _ bool, args []string) {
+	t, err := api.NewClient(ts.MkAbs(args[0])).InviteBox(context.Background(), api.InviteBoxRequest{AutoApprove: len(args) > 2})
 	ts.Check(err)
 	ts.Setenv(args[1], t.Text)
 	ts.Setenv(args[1]+"_ID", t.ID)
@@ -143,7 +143,7 @@ func TestExitCodes(t *testing.T) {
 		want int
 	}{
 		{nil, 0},
-		{&api.Error{Code: "x", Sentence: "It did not work."}, 1},
+		{&api.Error{Code: "x", Message: "It did not work."}, 1},
 		{fmt.Errorf("wrapped: %w", &usageError{errors.New("x")}), 2},
 		{context.Canceled, 1},
 	} {
@@ -153,30 +153,30 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-func TestPasswordsAreLinesOfTheInput(t *testing.T) {
+func TestReadPassword_ReadsOneLinePerCall(t *testing.T) {
 	a := &app{stdin: strings.NewReader("first one\r\nsecond one\n")}
 	for _, want := range []string{"first one", "second one"} {
-		if got, err := a.password("x"); got != want || err != nil {
+		if got, err := a.readPassword("x"); got != want || err != nil {
 			t.Errorf("password: %q, %v; want %q", got, err, want)
 		}
 	}
-	if _, err := a.password("x"); exitCode(err) != 2 {
+	if _, err := a.readPassword("x"); exitCode(err) != 2 {
 		t.Errorf("password without a line: %v, want wrong usage", err)
 	}
-	a = &app{stdin: strings.NewReader(strings.Repeat("x", maxPassword+1))}
-	if _, err := a.password("x"); exitCode(err) != 2 {
+	a = &app{stdin: strings.NewReader(strings.Repeat("x", maxPasswordBytes+1))}
+	if _, err := a.readPassword("x"); exitCode(err) != 2 {
 		t.Errorf("endless password: %v, want wrong usage", err)
 	}
 }
 
-func TestPageLinkWorksOnThisMachine(t *testing.T) {
+func TestLocalWebURL(t *testing.T) {
 	for addr, want := range map[string]string{
 		"127.0.0.1:8080": "http://127.0.0.1:8080/",
 		"[::]:80":        "http://localhost/",
 		"0.0.0.0:8080":   "http://localhost:8080/",
 		"[::1]:80":       "http://[::1]/",
 	} {
-		if got := pageLink(addr); got != want {
+		if got := localWebURL(addr); got != want {
 			t.Errorf("pageLink(%q) = %q, want %q", addr, got, want)
 		}
 	}

@@ -13,56 +13,56 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-func (a *app) nameCommand() *cobra.Command {
+func (a *app) domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "name", Short: "The name by which the circle is opened from everywhere", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			n, err := a.box().Name(cmd.Context())
+			n, err := a.apiClient().DomainStatus(cmd.Context())
 			if err != nil {
 				return err
 			}
-			return a.show(n, func(w io.Writer) { tellName(w, n) })
+			return a.printResult(n, func(w io.Writer) { printDomainStatus(w, n) })
 		},
 	}
-	cmd.AddCommand(a.nameSetCommand(), &cobra.Command{
+	cmd.AddCommand(a.domainSetCommand(), &cobra.Command{
 		Use: "remove", Short: "Forget the name; what its provider has stays there", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.box().RemoveName(cmd.Context()); err != nil {
+			if err := a.apiClient().RemoveDomain(cmd.Context()); err != nil {
 				return err
 			}
-			return a.done("The circle has no public name any more. At home everything works as before. Where the name still leads here, take it away at its provider.")
+			return a.printDone("The circle has no public name any more. At home everything works as before. Where the name still leads here, take it away at its provider.")
 		},
 	}, &cobra.Command{
 		Use: "visitors on|off", Short: "Whether this box serves visitors of the name itself, or only passes them on to other houses", Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.serveVisitors(cmd.Context(), args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.setServeVisitors(cmd.Context(), args[0]) },
 	})
 	return cmd
 }
 
-func (a *app) serveVisitors(ctx context.Context, word string) error {
-	if word != "on" && word != "off" {
-		return &usageError{fmt.Errorf("visitors %q: want on or off", word)}
+func (a *app) setServeVisitors(ctx context.Context, setting string) error {
+	if setting != "on" && setting != "off" {
+		return &usageError{fmt.Errorf("visitors %q: want on or off", setting)}
 	}
-	if err := a.box().ServeVisitors(ctx, word == "on"); err != nil {
+	if err := a.apiClient().SetServeVisitors(ctx, setting == "on"); err != nil {
 		return err
 	}
-	if word == "on" {
-		return a.done("This box serves visitors.")
+	if setting == "on" {
+		return a.printDone("This box serves visitors.")
 	}
-	return a.done("This box serves no visitors. If they come to its door, it passes them on to other houses.")
+	return a.printDone("This box serves no visitors. If they come to its door, it passes them on to other houses.")
 }
 
-type nameFlags struct {
-	s      domain.Settings
-	byHand bool
-	roots  string
+type domainFlags struct {
+	settings   domain.Settings
+	manualDNS  bool
+	rootCAFile string
 }
 
-func (a *app) nameSetCommand() *cobra.Command {
-	var f nameFlags
+func (a *app) domainSetCommand() *cobra.Command {
+	var f domainFlags
 	cmd := &cobra.Command{
 		Use: "set NAME", Short: "Give the circle a name", Args: cobra.ExactArgs(1),
-		Annotations: reads("a token or key"),
+		Annotations: stdinHelpAnnotation("a token or key"),
 		Long: "Give the circle a name by which it is opened from everywhere, such as hens.dedyn.io.\n" +
 			"A free one is easiest had by the page “A name in the world”, which asks at desec.io for you. With a token of an account there\n" +
 			"that may create domains:\n    redhen name set hens.dedyn.io\n" +
@@ -70,77 +70,77 @@ func (a *app) nameSetCommand() *cobra.Command {
 			"    redhen name set hens.example.org --server ns.example.org --key-name redhen\n" +
 			"with the key on the input, in base64. With --by-hand nothing is written anywhere: point the name at a house yourself.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.s.Domain = args[0]
-			return a.setName(cmd.Context(), f)
+			f.settings.Domain = args[0]
+			return a.setDomain(cmd.Context(), f)
 		},
 	}
-	cmd.Flags().StringVar(&f.s.Zone, "zone", "", "the zone in which the name lies (default: the name itself)")
-	cmd.Flags().StringVar(&f.s.Server, "server", "", "a name server that takes signed updates (RFC 2136)")
-	cmd.Flags().StringVar(&f.s.KeyName, "key-name", "", "the name of its key")
-	cmd.Flags().StringVar(&f.s.KeyAlg, "key-alg", "", "the kind of its key (default hmac-sha256)")
-	cmd.Flags().BoolVar(&f.byHand, "by-hand", false, "somebody points the name at the houses")
-	cmd.Flags().StringVar(&f.s.Email, "email", "", "an address for the authority that gives certificates")
-	cmd.Flags().StringVar(&f.s.Authority, "authority", "", "where certificates come from, an ACME directory (default Let's Encrypt)")
-	cmd.Flags().StringVar(&f.roots, "roots", "", "a file with the certificate of an authority of your own")
-	cmd.Flags().StringSliceVar(&f.s.Resolvers, "resolver", nil, "host:port of name servers that tell whether a record has arrived (default the machine's)")
+	cmd.Flags().StringVar(&f.settings.Zone, "zone", "", "the zone in which the name lies (default: the name itself)")
+	cmd.Flags().StringVar(&f.settings.NameServer, "server", "", "a name server that takes signed updates (RFC 2136)")
+	cmd.Flags().StringVar(&f.settings.TSIGKeyName, "key-name", "", "the name of its key")
+	cmd.Flags().StringVar(&f.settings.TSIGAlgorithm, "key-alg", "", "the kind of its key (default hmac-sha256)")
+	cmd.Flags().BoolVar(&f.manualDNS, "by-hand", false, "somebody points the name at the houses")
+	cmd.Flags().StringVar(&f.settings.Email, "email", "", "an address for the authority that gives certificates")
+	cmd.Flags().StringVar(&f.settings.ACMEDirectoryURL, "authority", "", "where certificates come from, an ACME directory (default Let's Encrypt)")
+	cmd.Flags().StringVar(&f.rootCAFile, "roots", "", "a file with the certificate of an authority of your own")
+	cmd.Flags().StringSliceVar(&f.settings.Resolvers, "resolver", nil, "host:port of name servers that tell whether a record has arrived (default the machine's)")
 	return cmd
 }
 
-func (a *app) setName(ctx context.Context, f nameFlags) error {
-	if f.roots != "" {
-		pem, err := os.ReadFile(f.roots)
+func (a *app) setDomain(ctx context.Context, f domainFlags) error {
+	if f.rootCAFile != "" {
+		pem, err := os.ReadFile(f.rootCAFile)
 		if err != nil {
 			return &usageError{fmt.Errorf("--roots: %w", err)}
 		}
-		f.s.Roots = string(pem)
+		f.settings.RootCAs = string(pem)
 	}
 	var err error
 	switch {
-	case f.byHand && f.s.Server != "":
+	case f.manualDNS && f.settings.NameServer != "":
 		return &usageError{fmt.Errorf("--by-hand and --server: want one of them")}
-	case f.byHand:
-		f.s.Provider = domain.ByHand
-	case f.s.Server != "":
-		f.s.Provider = domain.RFC2136
-		f.s.Key, err = a.password("Key of " + f.s.Server)
+	case f.manualDNS:
+		f.settings.Provider = domain.ProviderManual
+	case f.settings.NameServer != "":
+		f.settings.Provider = domain.ProviderRFC2136
+		f.settings.TSIGSecret, err = a.readPassword("Key of " + f.settings.NameServer)
 	default:
-		f.s.Provider = domain.DeSEC
-		f.s.Token, err = a.password("Token of desec.io")
+		f.settings.Provider = domain.ProviderDeSEC
+		f.settings.Token, err = a.readPassword("Token of desec.io")
 	}
 	if err != nil {
 		return err
 	}
-	if err := a.box().SetName(ctx, f.s); err != nil {
+	if err := a.apiClient().SetDomain(ctx, f.settings); err != nil {
 		return err
 	}
-	return a.done("The circle is called %s now. In a few minutes it can be opened at https://%s/, if a house is reached from outside: redhen name tells.", f.s.Domain, f.s.Domain)
+	return a.printDone("The circle is called %s now. In a few minutes it can be opened at https://%s/, if a house is reached from outside: redhen name tells.", f.settings.Domain, f.settings.Domain)
 }
 
-// tellName says what a person wants to know of the name.
-func tellName(w io.Writer, n api.Name) {
+// printDomainStatus says what a person wants to know of the name.
+func printDomainStatus(w io.Writer, n api.DomainStatus) {
 	if n.Domain == "" {
 		fmt.Fprintln(w, "The circle has no public name. Everything at home works without. For a free one: redhen name set --help")
 		return
 	}
 	fmt.Fprintf(w, "The circle is opened at https://%s/\n", n.Domain)
-	if len(n.Names) > 1 {
-		fmt.Fprintf(w, "Each house has a name, too: %s.\n", strings.Join(n.Names[1:], ", "))
+	if len(n.HostNames) > 1 {
+		fmt.Fprintf(w, "Each house has a name, too: %s.\n", strings.Join(n.HostNames[1:], ", "))
 	}
 	switch {
-	case !n.Ends.IsZero():
-		fmt.Fprintf(w, "The certificate at this box holds until %s, and is renewed by itself before.\n", n.Ends.Local().Format("2 January 2006"))
-	case n.NoCertificate != "":
-		fmt.Fprintf(w, "This box could not get a certificate yet, and tries on. The authority said: %s\n", n.NoCertificate)
+	case !n.CertExpiry.IsZero():
+		fmt.Fprintf(w, "The certificate at this box holds until %s, and is renewed by itself before.\n", n.CertExpiry.Local().Format("2 January 2006"))
+	case n.CertError != "":
+		fmt.Fprintf(w, "This box could not get a certificate yet, and tries on. The authority said: %s\n", n.CertError)
 	default:
 		fmt.Fprintln(w, "This box has no certificate for it yet.")
 	}
-	if !n.Door {
+	if !n.HasPublicListener {
 		fmt.Fprintln(w, "This box has no door for visitors; those of other houses bring them here.")
 	}
-	if !n.Serves {
+	if !n.ServesVisitors {
 		fmt.Fprintln(w, "This box serves no visitors: its keeper wants it so.")
 	}
-	if n.Trouble != "" {
+	if n.ProblemCode != "" {
 		fmt.Fprintln(w, "Something keeps the name from leading home: redhen doctor tells what.")
 	}
 }

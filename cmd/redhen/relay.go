@@ -19,10 +19,10 @@ import (
 )
 
 type relayFlags struct {
-	allow           []string
-	p2p, dailyGB    int
-	listen, metrics string
-	https, http     string
+	allowedCircles        []string
+	p2pPort, dailyLimitGB int
+	listenIP, metricsAddr string
+	httpsAddr, httpAddr   string
 }
 
 func (a *app) relayCommand() *cobra.Command {
@@ -31,56 +31,56 @@ func (a *app) relayCommand() *cobra.Command {
 		Use: "relay", Short: "Pass on what the boxes of a circle send each other, on a server that anybody can call", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.runRelay(cmd.Context(), f) },
 	}
-	cmd.Flags().IntVar(&f.p2p, "p2p", appliance.DefaultP2P, "TCP and UDP port for the boxes (0 = any free one)")
-	cmd.Flags().StringVar(&f.listen, "listen", "", "the one IP address for the boxes (default all)")
-	cmd.Flags().StringVar(&f.https, "https", autoHTTPS, `where visitors of the circles come in, host:port ("" = nowhere; auto = port 443)`)
-	cmd.Flags().StringVar(&f.http, "http", autoHTTPS, `where visitors are led to --https from, host:port ("" = nowhere; auto = port 80 beside port 443)`)
-	f.addTo(cmd)
+	cmd.Flags().IntVar(&f.p2pPort, "p2p", appliance.DefaultP2PPort, "TCP and UDP port for the boxes (0 = any free one)")
+	cmd.Flags().StringVar(&f.listenIP, "listen", "", "the one IP address for the boxes (default all)")
+	cmd.Flags().StringVar(&f.httpsAddr, "https", autoHTTPS, `where visitors of the circles come in, host:port ("" = nowhere; auto = port 443)`)
+	cmd.Flags().StringVar(&f.httpAddr, "http", autoHTTPS, `where visitors are led to --https from, host:port ("" = nowhere; auto = port 80 beside port 443)`)
+	f.addSharedFlags(cmd)
 	return cmd
 }
 
-// addTo adds the flags that redhen install --relay has too.
-func (f *relayFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&f.allow, "allow", nil, "key of a circle that may use the relay, as redhen doctor tells it")
-	cmd.Flags().IntVar(&f.dailyGB, "daily-gb", 0, "gigabytes that the relay passes on for each circle in a day (0 = no bound)")
-	cmd.Flags().StringVar(&f.metrics, "metrics", "", "where Prometheus finds the relay's figures, host:port (default nowhere)")
+// addSharedFlags adds the flags that redhen install --relay has too.
+func (f *relayFlags) addSharedFlags(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar(&f.allowedCircles, "allow", nil, "key of a circle that may use the relay, as redhen doctor tells it")
+	cmd.Flags().IntVar(&f.dailyLimitGB, "daily-gb", 0, "gigabytes that the relay passes on for each circle in a day (0 = no bound)")
+	cmd.Flags().StringVar(&f.metricsAddr, "metrics", "", "where Prometheus finds the relay's figures, host:port (default nowhere)")
 }
 
-func (f relayFlags) config(dir string, errs io.Writer) (relay.Config, error) {
-	cfg := relay.Config{Dir: dir, P2P: f.p2p, Metrics: f.metrics, Logger: slog.New(slog.NewTextHandler(errs, nil))}
-	if len(f.allow) == 0 {
+func (f relayFlags) config(dir string, logOutput io.Writer) (relay.Config, error) {
+	cfg := relay.Config{StateDir: dir, P2PPort: f.p2pPort, MetricsAddr: f.metricsAddr, Logger: slog.New(slog.NewTextHandler(logOutput, nil))}
+	if len(f.allowedCircles) == 0 {
 		return cfg, &usageError{fmt.Errorf("--allow is needed: whose relay is it?")}
 	}
 	key := regexp.MustCompile(`^[0-9a-f]{32}$`)
-	for _, c := range f.allow {
+	for _, c := range f.allowedCircles {
 		if !key.MatchString(c) {
 			return cfg, &usageError{fmt.Errorf("--allow %q: want the 32 letters and digits that redhen doctor tells", c)}
 		}
-		cfg.Circles = append(cfg.Circles, ident.CircleID(c))
+		cfg.AllowedCircles = append(cfg.AllowedCircles, ident.CircleID(c))
 	}
-	if f.p2p < 0 || f.p2p > 65535 {
-		return cfg, &usageError{fmt.Errorf("--p2p %d: want a port", f.p2p)}
+	if f.p2pPort < 0 || f.p2pPort > 65535 {
+		return cfg, &usageError{fmt.Errorf("--p2p %d: want a port", f.p2pPort)}
 	}
-	if f.dailyGB < 0 || f.dailyGB > 1_000_000 {
-		return cfg, &usageError{fmt.Errorf("--daily-gb %d: want 0 to 1000000", f.dailyGB)}
+	if f.dailyLimitGB < 0 || f.dailyLimitGB > 1_000_000 {
+		return cfg, &usageError{fmt.Errorf("--daily-gb %d: want 0 to 1000000", f.dailyLimitGB)}
 	}
-	cfg.Daily = int64(f.dailyGB) * 1_000_000_000
-	if f.listen != "" {
-		ip, err := netip.ParseAddr(f.listen)
+	cfg.DailyByteLimit = int64(f.dailyLimitGB) * 1_000_000_000
+	if f.listenIP != "" {
+		ip, err := netip.ParseAddr(f.listenIP)
 		if err != nil {
-			return cfg, &usageError{fmt.Errorf("--listen %q: want an IP address", f.listen)}
+			return cfg, &usageError{fmt.Errorf("--listen %q: want an IP address", f.listenIP)}
 		}
-		cfg.Listen = ip
+		cfg.ListenIP = ip
 	}
-	cfg.HTTPS, cfg.HTTP = f.doors()
+	cfg.HTTPSAddr, cfg.HTTPAddr = f.visitorAddrs()
 	return cfg, nil
 }
 
-// doors are where visitors come in and where they are led there from.
-func (f relayFlags) doors() (https, http string) {
-	https, http = f.https, f.http
+// visitorAddrs are where visitors come in and where they are led there from.
+func (f relayFlags) visitorAddrs() (https, http string) {
+	https, http = f.httpsAddr, f.httpAddr
 	if https == autoHTTPS {
-		https = net.JoinHostPort(f.listen, "443")
+		https = net.JoinHostPort(f.listenIP, "443")
 	}
 	if http != autoHTTPS {
 		return https, http
@@ -92,24 +92,24 @@ func (f relayFlags) doors() (https, http string) {
 }
 
 func (a *app) runRelay(ctx context.Context, f relayFlags) error {
-	cfg, err := f.config(a.state, a.err)
+	cfg, err := f.config(a.stateDir, a.stderr)
 	if err != nil {
 		return err
 	}
 	r, err := relay.Open(cfg)
 	if err != nil {
-		return openWords(err, runFlags{p2p: f.p2p, http: f.metrics})
+		return explainStartError(err, runFlags{p2pPort: f.p2pPort, httpAddr: f.metricsAddr})
 	}
-	name, port := r.Name()
-	visitors, closed := r.Visitors()
-	about := map[string]any{"name": name, "port": port, "visitors": visitors, "closed": closedWords(closed)}
-	err = a.show(about, func(w io.Writer) {
+	name, port := r.IDAndPort()
+	visitors, closed := r.VisitorAddr()
+	info := map[string]any{"name": name, "port": port, "visitors": visitors, "closed": explainClosedListeners(closed)}
+	err = a.printResult(info, func(w io.Writer) {
 		fmt.Fprintf(w, "This relay reads nothing of what it passes on. On one box of each circle, with this server's address for ADDRESS:\n    redhen run --relay %s@ADDRESS:%d\n", name, port)
 		if visitors != "" {
 			fmt.Fprintf(w, "Visitors of the circles' public names come in at %s.\n", visitors)
 		}
-		for _, sentence := range closedWords(closed) {
-			fmt.Fprintln(w, sentence)
+		for _, message := range explainClosedListeners(closed) {
+			fmt.Fprintln(w, message)
 		}
 	})
 	if err != nil {
@@ -118,18 +118,18 @@ func (a *app) runRelay(ctx context.Context, f relayFlags) error {
 	return r.Run(ctx)
 }
 
-// closedWords say why doors for visitors are closed, and what would open them.
-func closedWords(closed []relay.ClosedDoor) []string {
-	sentences := []string{}
+// explainClosedListeners say why doors for visitors are closed, and what would open them.
+func explainClosedListeners(closed []relay.ListenFailure) []string {
+	messages := []string{}
 	for _, c := range closed {
-		why, do := c.Err.Error(), "To change that, mend this"
+		cause, remedy := c.Err.Error(), "To change that, mend this"
 		switch {
 		case errors.Is(c.Err, syscall.EADDRINUSE):
-			why, do = "another program uses it", "To change that, end the other program"
+			cause, remedy = "another program uses it", "To change that, end the other program"
 		case errors.Is(c.Err, syscall.EACCES), errors.Is(c.Err, syscall.EPERM):
-			why, do = "the system does not let this program use it", "To change that, have systemd run the relay (redhen install --relay)"
+			cause, remedy = "the system does not let this program use it", "To change that, have systemd run the relay (redhen install --relay)"
 		}
-		sentences = append(sentences, fmt.Sprintf("No visitors come in at %s: %s. The relay passes on what boxes send each other all the same. %s, and start the relay again.", c.At, why, do))
+		messages = append(messages, fmt.Sprintf("No visitors come in at %s: %s. The relay passes on what boxes send each other all the same. %s, and start the relay again.", c.Addr, cause, remedy))
 	}
-	return sentences
+	return messages
 }

@@ -10,24 +10,24 @@ import (
 )
 
 func (a *app) renameCommand() *cobra.Command {
-	var to api.Names
+	var to api.RenameRequest
 	cmd := &cobra.Command{
 		Use: "rename", Short: "Give this box, or the house where it stands, another name", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var now []string
+			var messages []string
 			if to.House != "" {
-				now = append(now, fmt.Sprintf("The house is called %s now.", to.House))
+				messages = append(messages, fmt.Sprintf("The house is called %s now.", to.House))
 			}
 			if to.Box != "" {
-				now = append(now, fmt.Sprintf("The box is called %s now; its address at home follows.", to.Box))
+				messages = append(messages, fmt.Sprintf("The box is called %s now; its address at home follows.", to.Box))
 			}
-			if now == nil {
+			if messages == nil {
 				return &usageError{fmt.Errorf("--house NAME or --box NAME is needed")}
 			}
-			if err := a.box().Rename(cmd.Context(), to); err != nil {
+			if err := a.apiClient().Rename(cmd.Context(), to); err != nil {
 				return err
 			}
-			return a.done("%s", strings.Join(now, " "))
+			return a.printDone("%s", strings.Join(messages, " "))
 		},
 	}
 	cmd.Flags().StringVar(&to.House, "house", "", "new name of the house that this box stands in")

@@ -13,19 +13,19 @@ import (
 	"redhen/provision/statedir"
 )
 
-func (a *app) restoredCommand() *cobra.Command {
+func (a *app) markRestoredCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "restored", Short: "Say that this box was restored from an old copy, so that sync apps delete nothing", Args: cobra.NoArgs,
 		Long: "Say that this box was restored from an old copy. Desktop sync apps then upload the files that are missing here, instead of deleting them.\n" +
 			"It works while the box is stopped, which is the safest moment: no app can sync first.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := a.box().Restored(cmd.Context())
-			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeNoBox {
-				if _, missing := os.Stat(filepath.Join(a.state, statedir.Key)); missing == nil {
-					err = restore.MarkStopped(a.state)
+			err := a.apiClient().MarkRestored(cmd.Context())
+			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeBoxNotRunning {
+				if _, statErr := os.Stat(filepath.Join(a.stateDir, statedir.KeyFile)); statErr == nil {
+					err = restore.MarkRestoredOffline(a.stateDir)
 				}
 			}
-			return a.doneUnless(err, i18n.English().Say("restored.done"))
+			return a.printDoneIfOK(err, i18n.English().Translate("restored.done"))
 		},
 	}
 }

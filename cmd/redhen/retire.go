@@ -12,60 +12,60 @@ import (
 )
 
 func (a *app) retireCommand() *cobra.Command {
-	var ask api.Retire
+	var request api.RetireRequest
 	var cancel bool
 	cmd := &cobra.Command{
 		Use: "retire", Short: "Take this box out of its circle, when everything it has is at other houses", Args: cobra.NoArgs,
 		Long: "Take this box out of its circle. What waits here goes to other houses, its copies move there, and then it leaves.\nCtrl-C on the way is harmless: the copies go on moving; call it again, or back with --cancel.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cancel {
-				if err := a.box().Stay(cmd.Context()); err != nil {
+				if err := a.apiClient().CancelRetire(cmd.Context()); err != nil {
 					return err
 				}
-				return a.done("This box stays in the circle.")
+				return a.printDone("This box stays in the circle.")
 			}
-			if ask.Confirm == "" {
+			if request.Confirm == "" {
 				return &usageError{fmt.Errorf("--confirm NAME is needed: the name of this box, which is to leave for good")}
 			}
-			if r, err := a.box().Status(cmd.Context()); err == nil && !a.json {
-				if warning := r.IfLeft(i18n.English()); warning != "" {
-					fmt.Fprintln(a.out, warning)
+			if r, err := a.apiClient().Status(cmd.Context()); err == nil && !a.jsonOutput {
+				if warning := r.DescribeLeaveRisk(i18n.English()); warning != "" {
+					fmt.Fprintln(a.stdout, warning)
 				}
 			}
-			last := api.Retiring{Spaces: -1}
-			err := a.box().Retire(cmd.Context(), ask, func(r api.Retiring) {
+			last := api.RetireProgress{RemainingSpaces: -1}
+			err := a.apiClient().Retire(cmd.Context(), request, func(r api.RetireProgress) {
 				if r == last {
 					return
 				}
 				last = r
-				if a.json {
-					json.NewEncoder(a.out).Encode(r)
+				if a.jsonOutput {
+					json.NewEncoder(a.stdout).Encode(r)
 				} else {
-					fmt.Fprintln(a.out, stillHere(r))
+					fmt.Fprintln(a.stdout, formatRetireProgress(r))
 				}
 			})
 			if err != nil {
 				return err
 			}
-			return a.done("%s has left the circle. Everything it had is at other houses; it may be switched off, or used anew: its page has that.", ask.Confirm)
+			return a.printDone("%s has left the circle. Everything it had is at other houses; it may be switched off, or used anew: its page has that.", request.Confirm)
 		},
 	}
-	cmd.Flags().StringVar(&ask.Confirm, "confirm", "", "the name of this box")
+	cmd.Flags().StringVar(&request.Confirm, "confirm", "", "the name of this box")
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "stay in the circle after all")
 	return cmd
 }
 
-// stillHere says what a box that leaves has left to do.
-func stillHere(r api.Retiring) string {
-	var left []string
-	if r.Waiting > 0 {
-		left = append(left, plural(r.Waiting, "change")+" on the way to other houses")
+// formatRetireProgress says what a box that leaves has left to do.
+func formatRetireProgress(r api.RetireProgress) string {
+	var remaining []string
+	if r.UnreplicatedChanges > 0 {
+		remaining = append(remaining, pluralize(r.UnreplicatedChanges, "change")+" on the way to other houses")
 	}
-	if r.Spaces > 0 {
-		left = append(left, plural(r.Spaces, "space"))
+	if r.RemainingSpaces > 0 {
+		remaining = append(remaining, pluralize(r.RemainingSpaces, "space"))
 	}
-	if left == nil {
+	if remaining == nil {
 		return "Everything is at other houses. They learn to decide without this box."
 	}
-	return "Still here: " + strings.Join(left, ", ") + "."
+	return "Still here: " + strings.Join(remaining, ", ") + "."
 }

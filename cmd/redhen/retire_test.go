@@ -8,17 +8,17 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// TestWhatIsLeftWhenABoxLeaves: nothing is told by a zero.
-func TestWhatIsLeftWhenABoxLeaves(t *testing.T) {
+// TestFormatRetireProgress: nothing is told by a zero.
+func TestFormatRetireProgress(t *testing.T) {
 	for _, c := range []struct {
-		r    api.Retiring
+		r    api.RetireProgress
 		want string
 	}{
-		{api.Retiring{Waiting: 1, Spaces: 2, Needed: true}, "Still here: 1 change on the way to other houses, 2 spaces."},
-		{api.Retiring{Spaces: 1, Needed: true}, "Still here: 1 space."},
-		{api.Retiring{Needed: true}, "Everything is at other houses. They learn to decide without this box."},
+		{api.RetireProgress{UnreplicatedChanges: 1, RemainingSpaces: 2, NeededForQuorum: true}, "Still here: 1 change on the way to other houses, 2 spaces."},
+		{api.RetireProgress{RemainingSpaces: 1, NeededForQuorum: true}, "Still here: 1 space."},
+		{api.RetireProgress{NeededForQuorum: true}, "Everything is at other houses. They learn to decide without this box."},
 	} {
-		if got := stillHere(c.r); got != c.want {
+		if got := formatRetireProgress(c.r); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.r, got, c.want)
 		}
 	}

@@ -18,15 +18,15 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// siteOrder is what redhen site is asked to do.
-type siteOrder struct {
+// siteRequest is what redhen site is asked to do.
+type siteRequest struct {
 	*app
-	name, from, as, audience string
-	undo                     bool
+	name, sourcePath, makerLogin, audience string
+	undo                                   bool
 }
 
 func (a *app) siteCommand() *cobra.Command {
-	o := &siteOrder{app: a}
+	o := &siteRequest{app: a}
 	cmd := &cobra.Command{
 		Use: "site [NAME]", Short: "List the websites, or publish a folder or a ZIP as one", Args: cobra.MaximumNArgs(1),
 		Long: "List the websites of the circle. With a name and --from, publish a folder, a ZIP, an .xdc app or an export in one step;\n" +
@@ -36,142 +36,142 @@ func (a *app) siteCommand() *cobra.Command {
 			return o.run(cmd.Context())
 		},
 	}
-	cmd.Flags().StringVar(&o.from, "from", "", "folder, ZIP or .xdc file to publish")
-	cmd.Flags().StringVar(&o.as, "as", "", "login name of the maker; needed for a new site where the circle has several people")
-	cmd.Flags().StringVar(&o.audience, "for", "", "who sees it: "+strings.Join(api.Audiences(), ", "))
+	cmd.Flags().StringVar(&o.sourcePath, "from", "", "folder, ZIP or .xdc file to publish")
+	cmd.Flags().StringVar(&o.makerLogin, "as", "", "login name of the maker; needed for a new site where the circle has several people")
+	cmd.Flags().StringVar(&o.audience, "for", "", "who sees it: "+strings.Join(api.AudienceNames(), ", "))
 	cmd.Flags().BoolVar(&o.undo, "undo", false, "put back what was published before")
 	return cmd
 }
 
-func (o *siteOrder) run(ctx context.Context) error {
-	pages := o.from != "" || o.undo
+func (o *siteRequest) run(ctx context.Context) error {
+	changesContent := o.sourcePath != "" || o.undo
 	switch {
-	case o.name == "" && (pages || o.audience != ""):
+	case o.name == "" && (changesContent || o.audience != ""):
 		return &usageError{errors.New("name the site")}
-	case o.from != "" && o.undo:
+	case o.sourcePath != "" && o.undo:
 		return &usageError{errors.New("either --from or --undo")}
-	case o.audience != "" && !slices.Contains(api.Audiences(), o.audience):
-		return &usageError{fmt.Errorf("--for is one of: %s", strings.Join(api.Audiences(), ", "))}
-	case !pages && o.audience == "":
-		return o.list(ctx)
-	case !pages:
-		site, err := o.box().ShowSite(ctx, o.name, o.as, o.audience)
+	case o.audience != "" && !slices.Contains(api.AudienceNames(), o.audience):
+		return &usageError{fmt.Errorf("--for is one of: %s", strings.Join(api.AudienceNames(), ", "))}
+	case !changesContent && o.audience == "":
+		return o.printSites(ctx)
+	case !changesContent:
+		site, err := o.apiClient().SetSiteAudience(ctx, o.name, o.makerLogin, o.audience)
 		if err != nil {
 			return err
 		}
-		return o.show(site, func(w io.Writer) { o.printWhere(ctx, w, site) })
+		return o.printResult(site, func(w io.Writer) { o.printAudienceAndURL(ctx, w, site) })
 	}
-	done, err := o.change(ctx)
+	result, err := o.applyChanges(ctx)
 	if err != nil {
 		return err
 	}
-	return o.show(done, func(w io.Writer) {
-		printPublished(w, done, o.undo)
-		o.printWhere(ctx, w, done.Site)
+	return o.printResult(result, func(w io.Writer) {
+		printPublished(w, result, o.undo)
+		o.printAudienceAndURL(ctx, w, result.Site)
 	})
 }
 
-// change changes pages and audience in the order in which nobody sees pages that were not meant for them.
-func (o *siteOrder) change(ctx context.Context) (done api.Published, err error) {
+// applyChanges changes pages and audience in the order in which nobody sees pages that were not meant for them.
+func (o *siteRequest) applyChanges(ctx context.Context) (result api.PublishResult, err error) {
 	if o.audience != "" {
-		all, err := o.named(ctx)
-		if err == nil && len(all) == 1 && slices.Index(api.Audiences(), o.audience) < slices.Index(api.Audiences(), all[0].For) {
-			_, err = o.box().ShowSite(ctx, o.name, o.as, o.audience)
+		all, err := o.matchingSites(ctx)
+		if err == nil && len(all) == 1 && slices.Index(api.AudienceNames(), o.audience) < slices.Index(api.AudienceNames(), all[0].Audience) {
+			_, err = o.apiClient().SetSiteAudience(ctx, o.name, o.makerLogin, o.audience)
 		}
 		if err != nil {
-			return done, err
+			return result, err
 		}
 	}
 	if o.undo {
-		done, err = o.box().UndoSite(ctx, o.name, o.as)
+		result, err = o.apiClient().UndoSite(ctx, o.name, o.makerLogin)
 	} else {
-		done, err = o.publish(ctx)
+		result, err = o.publish(ctx)
 	}
 	if err == nil && o.audience != "" {
-		done.Site, err = o.box().ShowSite(ctx, done.Name, o.as, o.audience)
+		result.Site, err = o.apiClient().SetSiteAudience(ctx, result.Name, o.makerLogin, o.audience)
 	}
-	return done, err
+	return result, err
 }
 
-func (o *siteOrder) publish(ctx context.Context) (api.Published, error) {
-	file, err := os.Open(o.from)
+func (o *siteRequest) publish(ctx context.Context) (api.PublishResult, error) {
+	file, err := os.Open(o.sourcePath)
 	if err != nil {
-		return api.Published{}, &usageError{err}
+		return api.PublishResult{}, &usageError{err}
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err != nil || !info.IsDir() {
-		return o.box().PublishZip(ctx, o.name, o.as, file)
+		return o.apiClient().PublishZip(ctx, o.name, o.makerLogin, file)
 	}
-	done, err := o.box().PublishFolder(ctx, o.name, o.as, os.DirFS(o.from))
-	if unread, ok := errors.AsType[*fs.PathError](err); ok {
-		err = &api.Error{Code: api.CodeFiles, Sentence: fmt.Sprintf("%s cannot be read (%v). Nothing was published. Mend it or take it out of the folder, then try again.", collation.Shown(unread.Path), unread.Err)}
+	result, err := o.apiClient().PublishFolder(ctx, o.name, o.makerLogin, os.DirFS(o.sourcePath))
+	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
+		err = &api.Error{Code: api.CodeFileError, Message: fmt.Sprintf("%s cannot be read (%v). Nothing was published. Mend it or take it out of the folder, then try again.", collation.DisplayName(pathErr.Path), pathErr.Err)}
 	}
-	return done, err
+	return result, err
 }
 
-// named returns the sites that have the name or title; all when none was given.
-func (o *siteOrder) named(ctx context.Context) ([]api.Site, error) {
-	all, err := o.box().Sites(ctx)
+// matchingSites returns the sites that have the name or title; all when none was given.
+func (o *siteRequest) matchingSites(ctx context.Context) ([]api.Site, error) {
+	all, err := o.apiClient().Sites(ctx)
 	return slices.DeleteFunc(all, func(s api.Site) bool { return o.name != "" && s.Name != o.name && !strings.EqualFold(s.Title, o.name) }), err
 }
 
-func (o *siteOrder) list(ctx context.Context) error {
-	all, err := o.named(ctx)
+func (o *siteRequest) printSites(ctx context.Context) error {
+	all, err := o.matchingSites(ctx)
 	if err != nil {
 		return err
 	}
 	if len(all) == 0 && o.name != "" {
-		return &api.Error{Code: "no-site", Sentence: fmt.Sprintf("The circle has no site %q. Nothing was changed. Make it with --from FOLDER.", o.name)}
+		return &api.Error{Code: "no-site", Message: fmt.Sprintf("The circle has no site %q. Nothing was changed. Make it with --from FOLDER.", o.name)}
 	}
-	return o.show(all, func(w io.Writer) {
+	return o.printResult(all, func(w io.Writer) {
 		if len(all) == 0 {
 			fmt.Fprintln(w, "The circle has no site yet. Make one with redhen site NAME --from FOLDER.")
 		}
-		table, at := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), o.pages(ctx)
+		table, baseURL := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), o.webBaseURL(ctx)
 		for _, s := range all {
-			fmt.Fprintf(table, "%s\t%s\tfor %s\tby %s\t%s\n", s.Name, collation.Shown(s.Title), audienceInWords(s.For), strings.Join(s.Makers, ", "), at+s.Path)
+			fmt.Fprintf(table, "%s\t%s\tfor %s\tby %s\t%s\n", s.Name, collation.DisplayName(s.Title), describeAudience(s.Audience), strings.Join(s.Makers, ", "), baseURL+s.Path)
 		}
 		table.Flush()
 	})
 }
 
-func printPublished(w io.Writer, p api.Published, undo bool) {
-	has := fmt.Sprintf("%s, %s", plural(p.Files, "file"), status.Bytes(p.Bytes))
+func printPublished(w io.Writer, p api.PublishResult, undo bool) {
+	size := fmt.Sprintf("%s, %s", pluralize(p.FileCount, "file"), status.FormatBytes(p.Bytes))
 	switch {
-	case p.Same:
-		fmt.Fprintf(w, "%s shows this already: %s.\n", p.Name, has)
+	case p.Unchanged:
+		fmt.Fprintf(w, "%s shows this already: %s.\n", p.Name, size)
 	case undo:
-		fmt.Fprintf(w, "%s is as it was before: %s. The same command takes that back.\n", p.Name, has)
+		fmt.Fprintf(w, "%s is as it was before: %s. The same command takes that back.\n", p.Name, size)
 	default:
-		fmt.Fprintf(w, "%s is published: %s, kept in %s.\n", p.Name, has, plural(p.Kept, "house"))
+		fmt.Fprintf(w, "%s is published: %s, kept in %s.\n", p.Name, size, pluralize(p.Copies, "house"))
 	}
-	if p.Records > 0 {
-		fmt.Fprintf(w, "What visitors had entered is back: %s.\n", plural(p.Records, "record"))
+	if p.RestoredRecords > 0 {
+		fmt.Fprintf(w, "What visitors had entered is back: %s.\n", pluralize(p.RestoredRecords, "record"))
 	}
-	if len(p.LeftOut) > 0 {
-		fmt.Fprintf(w, "Left out: %s.\n", collation.Shown(strings.Join(p.LeftOut, ", ")))
+	if len(p.SkippedFiles) > 0 {
+		fmt.Fprintf(w, "Left out: %s.\n", collation.DisplayName(strings.Join(p.SkippedFiles, ", ")))
 	}
-	if !p.Front && p.Files > 0 {
+	if !p.HasFrontPage && p.FileCount > 0 {
 		fmt.Fprintln(w, "It has no front page: that is a file index.html or index.md.")
 	}
 }
 
-func (o *siteOrder) printWhere(ctx context.Context, w io.Writer, s api.Site) {
-	fmt.Fprintf(w, "It is for %s, at %s\n", audienceInWords(s.For), o.pages(ctx)+s.Path)
-	if s.For == "link" {
+func (o *siteRequest) printAudienceAndURL(ctx context.Context, w io.Writer, s api.Site) {
+	fmt.Fprintf(w, "It is for %s, at %s\n", describeAudience(s.Audience), o.webBaseURL(ctx)+s.Path)
+	if s.Audience == "link" {
 		fmt.Fprintln(w, "Its makers get the link on the site's page in redhen.")
 	}
 }
 
-func audienceInWords(audience string) string {
+func describeAudience(audience string) string {
 	return map[string]string{"makers": "its makers", "circle": "the circle", "link": "whoever has the link", "everybody": "everybody in the world"}[audience]
 }
 
-// pages returns the address of the box's pages from this machine, empty when it has none.
-func (o *siteOrder) pages(ctx context.Context) string {
-	box, err := o.box().Box(ctx)
-	if err != nil || box.Pages == "" {
+// webBaseURL returns the address of the box's pages from this machine, empty when it has none.
+func (o *siteRequest) webBaseURL(ctx context.Context) string {
+	box, err := o.apiClient().BoxInfo(ctx)
+	if err != nil || box.WebAddress == "" {
 		return ""
 	}
-	return strings.TrimSuffix(pageLink(box.Pages), "/")
+	return strings.TrimSuffix(localWebURL(box.WebAddress), "/")
 }

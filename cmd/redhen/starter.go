@@ -16,36 +16,36 @@ import (
 	"redhen/images/update/selfupdate"
 )
 
-// releases returns where a box on an ordinary Linux has its releases; nil when this program
+// selfUpdateConfig returns where a box on an ordinary Linux has its releases; nil when this program
 // trusts nobody's. The box runs all the same: better without updates than not at all.
-func (a *app) releases(log *slog.Logger) *update.Config {
-	s, err := selfupdate.ReadStamp(selfupdate.Self)
-	if err == nil && len(s.Keys) == 0 {
+func (a *app) selfUpdateConfig(log *slog.Logger) *update.Config {
+	s, err := selfupdate.ReadStamp(selfupdate.SelfExePath)
+	if err == nil && len(s.TrustedKeys) == 0 {
 		err = errors.New("the program knows no key that signs releases")
 	}
 	if err != nil {
 		log.Warn("this box takes no updates", "err", err)
 		return nil
 	}
-	return &update.Config{System: selfupdate.FolderOf(a.state, s.Number), Running: s.About, Keys: s.Keys}
+	return &update.Config{System: selfupdate.NewReleaseDir(a.stateDir, s.Number), Running: s.ReleaseInfo, TrustedKeys: s.TrustedKeys}
 }
 
-// start runs the box in a child process: this program, whose release has a number, or a later one.
-func (a *app) start(ctx context.Context, number uint64, log *slog.Logger) error {
-	if err := selfupdate.CheckOwner(a.state); err != nil {
-		return &api.Error{Code: "not-allowed", Sentence: fmt.Sprintf("No program is run from %s: %v. Nothing was changed. Run the box as the user whose directory that is.", a.state, err)}
+// runStarter runs the box in a child process: this program, whose release has a number, or a later one.
+func (a *app) runStarter(ctx context.Context, releaseNumber uint64, log *slog.Logger) error {
+	if err := selfupdate.CheckOwner(a.stateDir); err != nil {
+		return &api.Error{Code: "not-allowed", Message: fmt.Sprintf("No program is run from %s: %v. Nothing was changed. Run the box as the user whose directory that is.", a.stateDir, err)}
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("start the box: %w", err)
 	}
-	return selfupdate.Starter{
-		Folder: selfupdate.FolderOf(a.state, number), Installed: self, Patience: layout.Patience, Log: log, Start: a.runChild,
+	return selfupdate.Supervisor{
+		Releases: selfupdate.NewReleaseDir(a.stateDir, releaseNumber), InstalledPath: self, TrialTimeout: layout.DefaultTrialTimeout, Log: log, RunProcess: a.runChild,
 	}.Run(ctx)
 }
 
-// childEnds is how long a box may take to end before it is killed: less than systemd gives both.
-const childEnds = 50 * time.Second
+// childStopTimeout is how long a box may take to end before it is killed: less than systemd gives both.
+const childStopTimeout = 50 * time.Second
 
 // runChild runs a program with the command line of this one. It is asked to end by the end of its
 // input, which also comes when the starter is killed. A signal would be its second, after that of
@@ -56,7 +56,7 @@ func (a *app) runChild(ctx context.Context, path string) error {
 	if err != nil {
 		return fmt.Errorf("start the box: %w", err)
 	}
-	cmd.Stdout, cmd.Stderr, cmd.Cancel, cmd.WaitDelay = a.out, a.err, input.Close, childEnds
+	cmd.Stdout, cmd.Stderr, cmd.Cancel, cmd.WaitDelay = a.stdout, a.stderr, input.Close, childStopTimeout
 	if err := cmd.Run(); err != nil && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("the box ended: %w", err)
 	}

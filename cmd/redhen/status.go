@@ -23,13 +23,13 @@ func (a *app) statusCommand() *cobra.Command {
 		Use: "status", Short: "Is everything safe?", Args: cobra.NoArgs,
 		Long: "Is everything safe? Which houses are there, whose files are where, and what is there to do?\nFor programs, \"safe\" of --json is \"yes\" while two houses or more answer and have everything; \"no\" when the last copy of several is left, or files are lost; else \"not yet\".\nWhatever else is not as it should be stands in \"faults\". Before a house may be switched off, \"deciding\" of each space is to be as large as \"deciders\".",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := a.box().Status(cmd.Context())
+			r, err := a.apiClient().Status(cmd.Context())
 			if err != nil {
-				return a.startWords(cmd.Context(), err)
+				return a.explainMissingReport(cmd.Context(), err)
 			}
-			err = a.show(r, func(w io.Writer) { tellReport(w, r) })
-			if err == nil && check && r.Safe != status.Yes {
-				return &api.Error{Code: "not-safe", Sentence: r.Sentence}
+			err = a.printResult(r, func(w io.Writer) { printStatusReport(w, r) })
+			if err == nil && check && r.Safe != status.VerdictSafe {
+				return &api.Error{Code: "not-safe", Message: r.SummaryText}
 			}
 			return err
 		},
@@ -38,109 +38,109 @@ func (a *app) statusCommand() *cobra.Command {
 	return cmd
 }
 
-// startWords says of a box that is in no circle yet what its card has it do; --json shows one that is stuck, too.
-func (a *app) startWords(ctx context.Context, noReport error) error {
-	box, err := a.box().Box(ctx)
-	if err != nil || box.Start.IsZero() && box.Stuck.IsZero() {
-		return noReport
+// explainMissingReport says of a box that is in no circle yet what its card has it do; --json shows one that is stuck, too.
+func (a *app) explainMissingReport(ctx context.Context, statusErr error) error {
+	box, err := a.apiClient().BoxInfo(ctx)
+	if err != nil || box.FirstBoot.IsZero() && box.DegradedReason.IsZero() {
+		return statusErr
 	}
-	if a.json {
-		if err := a.show(box, nil); err != nil {
+	if a.jsonOutput {
+		if err := a.printResult(box, nil); err != nil {
 			return err
 		}
 	}
-	said := api.Error{Code: string(box.Start.Doing), Sentence: box.Start.Sentence}
-	if e, ok := errors.AsType[*api.Error](noReport); ok && box.Start.Doing == firstboot.Nothing {
-		said = *e
+	apiErr := api.Error{Code: string(box.FirstBoot.Phase), Message: box.FirstBoot.Message}
+	if e, ok := errors.AsType[*api.Error](statusErr); ok && box.FirstBoot.Phase == firstboot.StageIdle {
+		apiErr = *e
 	}
-	if len(box.Start.Words) > 0 {
-		said.Sentence += " Both of you should see: " + wordsLine(box.Start.Words)
+	if len(box.FirstBoot.VerificationWords) > 0 {
+		apiErr.Message += " Both of you should see: " + formatVerificationWords(box.FirstBoot.VerificationWords)
 	}
-	if len(box.Start.Problems) > 0 {
-		said.Sentence += " About the card: " + strings.Join(box.Start.Problems, " ")
+	if len(box.FirstBoot.Problems) > 0 {
+		apiErr.Message += " About the card: " + strings.Join(box.FirstBoot.Problems, " ")
 	}
-	return &said
+	return &apiErr
 }
 
-// tellReport answers a keeper's questions. The first line is for programs; it has the old
+// printStatusReport answers a keeper's questions. The first line is for programs; it has the old
 // words for the egg of the calm line: "yes" a whole one, "not yet" a dashed one, "no" a red one.
-func tellReport(w io.Writer, r status.Report) {
-	if !onTerminal(w) {
+func printStatusReport(w io.Writer, r status.Report) {
+	if !isTerminal(w) {
 		fmt.Fprintf(w, "safe: %s\n", r.Safe)
 	}
-	answer(w, "Is everything safe?", r.Sentence)
+	printAnswer(w, "Is everything safe?", r.SummaryText)
 	var houses []string
 	for _, h := range r.Houses {
-		houses = append(houses, h.Name+": "+h.Reached.Words)
+		houses = append(houses, h.Name+": "+h.Connection.Description)
 	}
-	if r.Strangers.Words != "" {
-		houses = append(houses, r.Strangers.Words)
+	if r.Discovery.Description != "" {
+		houses = append(houses, r.Discovery.Description)
 	}
-	answer(w, "Are all houses there?", houses...)
-	answer(w, "Whose files are where?", whereabouts(r)...)
-	if r.Drill != nil {
-		answer(w, "Was a fire tried out?", r.Drill.Words)
+	printAnswer(w, "Are all houses there?", houses...)
+	printAnswer(w, "Whose files are where?", describeFileLocations(r)...)
+	if r.LastDrill != nil {
+		printAnswer(w, "Was a fire tried out?", r.LastDrill.Description)
 	}
 	var todo []string
-	for _, f := range r.Told(true) {
-		todo = append(todo, faultLines(f)...)
+	for _, f := range r.VisibleFaults(true) {
+		todo = append(todo, formatFaultLines(f)...)
 	}
-	if len(todo) == 0 && slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Reached.How == status.Away }) {
+	if len(todo) == 0 && slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Connection.Kind == status.ConnOffline }) {
 		todo = []string{"Nothing yet. If a house stays offline, advice follows here."}
 	} else if len(todo) == 0 {
 		todo = []string{"Nothing."}
 	}
-	answer(w, "What is there to do?", todo...)
+	printAnswer(w, "What is there to do?", todo...)
 }
 
-func answer(w io.Writer, question string, lines ...string) {
+func printAnswer(w io.Writer, question string, lines ...string) {
 	fmt.Fprintln(w, question)
 	for _, line := range lines {
 		fmt.Fprintln(w, "  "+line)
 	}
 }
 
-// whereabouts tells in which houses people's files are, those together that are kept alike.
-func whereabouts(r status.Report) (lines []string) {
-	var kept []string // after the names
-	whose := map[string][]string{}
+// describeFileLocations tells in which houses people's files are, those together that are kept alike.
+func describeFileLocations(r status.Report) (lines []string) {
+	var locations []string // after the names
+	ownersByLocation := map[string][]string{}
 	for _, s := range r.Spaces {
-		if title, how, ok := strings.Cut(s.Words, ": "); ok && s.Name != "" && !slices.Contains(whose[how], title) {
-			if whose[how] == nil {
-				kept = append(kept, how)
+		if title, location, ok := strings.Cut(s.Description, ": "); ok && s.Name != "" && !slices.Contains(ownersByLocation[location], title) {
+			if ownersByLocation[location] == nil {
+				locations = append(locations, location)
 			}
-			whose[how] = append(whose[how], title)
+			ownersByLocation[location] = append(ownersByLocation[location], title)
 		}
 	}
-	for _, how := range kept {
-		names := strings.Join(whose[how], ", ")
-		if len(kept) == 1 && len(whose[how]) > 1 {
+	for _, location := range locations {
+		names := strings.Join(ownersByLocation[location], ", ")
+		if len(locations) == 1 && len(ownersByLocation[location]) > 1 {
 			names = "Everybody’s"
 		}
-		lines = append(lines, names+": "+how)
+		lines = append(lines, names+": "+location)
 	}
 	return lines
 }
 
-// onTerminal reports whether a person reads along.
-func onTerminal(w io.Writer) bool {
-	if p, ok := w.(printable); ok {
+// isTerminal reports whether a person reads along.
+func isTerminal(w io.Writer) bool {
+	if p, ok := w.(sanitizingWriter); ok {
 		w = p.Writer
 	}
 	f, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-func tellFaults(w io.Writer, faults []status.Fault) {
+func printFaults(w io.Writer, faults []status.Fault) {
 	for _, f := range faults {
-		fmt.Fprintf(w, "\n%s\n", strings.Join(faultLines(f), "\n"))
+		fmt.Fprintf(w, "\n%s\n", strings.Join(formatFaultLines(f), "\n"))
 	}
 }
 
-// faultLines says what happened, and below it each answer behind its question.
-func faultLines(f status.Fault) []string {
-	lines := []string{f.What}
-	for _, part := range [][2]string{{"Is anything lost?", f.Lost}, {"What heals by itself:", f.Heals}, {"The one thing to do:", f.Do}, {"Who can help:", f.Help}} {
+// formatFaultLines says what happened, and below it each answer behind its question.
+func formatFaultLines(f status.Fault) []string {
+	lines := []string{f.Description}
+	for _, part := range [][2]string{{"Is anything lost?", f.DataLoss}, {"What heals by itself:", f.SelfHealing}, {"The one thing to do:", f.Action}, {"Who can help:", f.Help}} {
 		if part[1] != "" {
 			lines = append(lines, "  "+part[0]+" "+part[1])
 		}

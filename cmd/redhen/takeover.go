@@ -12,58 +12,58 @@ import (
 )
 
 func (a *app) takeoverCommand() *cobra.Command {
-	var k api.Takeover
-	keep := ""
+	var request api.TakeoverRequest
+	houseToKeep := ""
 	cmd := &cobra.Command{
 		Use: "takeover HOUSE...", Short: "Go on without houses that are lost for good, when too few are left to decide",
-		Annotations: reads("a keeper's password"),
+		Annotations: stdinHelpAnnotation("a keeper's password"),
 		Long: "Go on without houses that are lost for good, when so many are lost that the circle can decide nothing.\n" +
 			"Everything that is kept here stays. What was written in a lost house alone, after it was last heard, is gone unless its box returns.\n" +
 			"If a lost house only was without power or internet, wait instead: nothing has to be decided, and this box keeps what is written meanwhile.\n" +
 			"Where two houses each went on alone, redhen takeover --keep HOUSE picks the one that goes on for both; what the other one wrote comes along.",
 		Args: func(cmd *cobra.Command, args []string) error {
-			if keep != "" {
+			if houseToKeep != "" {
 				return cobra.NoArgs(cmd, args)
 			}
 			return cobra.MinimumNArgs(1)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := need(cmd, "keeper"); err != nil {
+			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			k.Houses, k.Keeper = args, account.CleanName(k.Keeper)
-			err := a.tellDark(cmd.Context(), args)
+			request.Houses, request.Keeper = args, account.NormalizeLoginName(request.Keeper)
+			err := a.printTakeoverPreview(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
-			if k.Password, err = a.password("Password of " + k.Keeper); err != nil {
+			if request.Password, err = a.readPassword("Password of " + request.Keeper); err != nil {
 				return err
 			}
-			if keep != "" {
-				if err := a.box().Keep(cmd.Context(), api.Keep{House: keep, Keeper: k.Keeper, Password: k.Password}); err != nil {
+			if houseToKeep != "" {
+				if err := a.apiClient().ChooseSide(cmd.Context(), api.ChooseSideRequest{House: houseToKeep, Keeper: request.Keeper, Password: request.Password}); err != nil {
 					return err
 				}
-				return a.done("The side of %s goes on for both. What the other one wrote comes along as soon as they are in reach of each other; redhen status tells how far it is.", keep)
+				return a.printDone("The side of %s goes on for both. What the other one wrote comes along as soon as they are in reach of each other; redhen status tells how far it is.", houseToKeep)
 			}
-			if err := a.box().TakeOver(cmd.Context(), k); err != nil {
+			if err := a.apiClient().TakeOver(cmd.Context(), request); err != nil {
 				return err
 			}
-			return a.done("The circle goes on without %s. Everything that is kept here stays; one more house would make it safe again: redhen invite box.", strings.Join(args, " and "))
+			return a.printDone("The circle goes on without %s. Everything that is kept here stays; one more house would make it safe again: redhen invite box.", strings.Join(args, " and "))
 		},
 	}
-	cmd.Flags().StringVar(&k.Keeper, "keeper", "", "login name of the keeper of this box; for --keep, of either side")
-	cmd.Flags().StringVar(&keep, "keep", "", "where two houses each went on alone: a house of the side that goes on")
+	cmd.Flags().StringVar(&request.Keeper, "keeper", "", "login name of the keeper of this box; for --keep, of either side")
+	cmd.Flags().StringVar(&houseToKeep, "keep", "", "where two houses each went on alone: a house of the side that goes on")
 	return cmd
 }
 
-// tellDark shows what is known of houses, and what may be lost with them. Their names are typed in full already.
-func (a *app) tellDark(ctx context.Context, houses []string) error {
+// printTakeoverPreview shows what is known of houses, and what may be lost with them. Their names are typed in full already.
+func (a *app) printTakeoverPreview(ctx context.Context, houses []string) error {
 	if len(houses) == 0 { // a side is picked: nothing is lost
 		return nil
 	}
-	briefs, err := a.box().TakeoverBriefs(ctx, houses...)
-	for _, b := range briefs {
-		fmt.Fprintf(a.err, "%s\n%s\n", b.Known, b.Lost)
+	previews, err := a.apiClient().PreviewTakeover(ctx, houses...)
+	for _, b := range previews {
+		fmt.Fprintf(a.stderr, "%s\n%s\n", b.KnownMessage, b.LossMessage)
 	}
 	return err
 }

@@ -20,25 +20,25 @@ func (a *app) updateCommand() *cobra.Command {
 		Use: "update [FILE|ADDRESS]", Short: "What release the box runs; install another, pin or postpone", Args: cobra.MaximumNArgs(1),
 		Long: "Show what release the box runs. With a signed update file, or its address, install that.\nA box takes a release that has done well at a friend's for a day by itself, unless it is pinned or that is postponed.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var o api.UpdateOrder
+			var o api.UpdateRequest
 			if pin || unpin {
 				o.Pin = &pin
 			}
 			if cmd.Flags().Changed("postpone") {
 				hours := int(postpone / time.Hour)
-				o.Hours = &hours
+				o.PostponeHours = &hours
 			}
-			if len(args) == 1 && !isAddress(args[0]) {
-				return a.sendUpdate(cmd.Context(), args[0])
+			if len(args) == 1 && !isHTTPURL(args[0]) {
+				return a.uploadUpdateFile(cmd.Context(), args[0])
 			}
 			if len(args) == 1 {
-				o.From = args[0]
+				o.FromURL = args[0]
 			}
-			u, err := a.orderUpdate(cmd.Context(), o)
+			u, err := a.requestUpdate(cmd.Context(), o)
 			if err != nil {
 				return err
 			}
-			return a.show(u, func(w io.Writer) { tellUpdate(w, u, o.From != "") })
+			return a.printResult(u, func(w io.Writer) { printUpdateStatus(w, u, o.FromURL != "") })
 		},
 	}
 	cmd.Flags().BoolVar(&pin, "pin", false, "take no release from friends' boxes")
@@ -48,43 +48,43 @@ func (a *app) updateCommand() *cobra.Command {
 	return cmd
 }
 
-func isAddress(s string) bool {
+func isHTTPURL(s string) bool {
 	return strings.HasPrefix(s, "https://") || strings.HasPrefix(s, "http://")
 }
 
-func (a *app) orderUpdate(ctx context.Context, o api.UpdateOrder) (api.Update, error) {
-	if o == (api.UpdateOrder{}) {
-		return a.box().Update(ctx)
+func (a *app) requestUpdate(ctx context.Context, o api.UpdateRequest) (api.UpdateStatus, error) {
+	if o == (api.UpdateRequest{}) {
+		return a.apiClient().UpdateStatus(ctx)
 	}
-	return a.box().OrderUpdate(ctx, o)
+	return a.apiClient().RequestUpdate(ctx, o)
 }
 
-func (a *app) sendUpdate(ctx context.Context, path string) error {
+func (a *app) uploadUpdateFile(ctx context.Context, path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return &usageError{fmt.Errorf("update: %w", err)}
 	}
 	defer f.Close()
-	said, err := a.box().SendUpdate(ctx, f)
+	message, err := a.apiClient().UploadUpdate(ctx, f)
 	if err != nil {
 		return err
 	}
-	return a.done("%s", strings.TrimSpace(said))
+	return a.printDone("%s", strings.TrimSpace(message))
 }
 
-func tellUpdate(w io.Writer, u api.Update, installed bool) {
+func printUpdateStatus(w io.Writer, u api.UpdateStatus, installed bool) {
 	if installed {
 		fmt.Fprintln(w, "It is installed, and the box restarts; if it does not do well within five minutes, the box goes back by itself.")
 		return
 	}
-	fmt.Fprintf(w, "The box runs release %s (%d).\n", u.Release, u.Number)
-	if u.Trial {
+	fmt.Fprintf(w, "The box runs release %s (%d).\n", u.Release, u.ReleaseNumber)
+	if u.OnTrial {
 		fmt.Fprintln(w, "It is on trial: the box makes sure that all is well, or goes back by itself.")
 	}
 	switch {
 	case u.Pinned:
 		fmt.Fprintln(w, "It is pinned: nothing newer is taken from friends' boxes.")
-	case u.Postponed.After(time.Now()):
-		fmt.Fprintf(w, "Nothing newer is taken from friends' boxes until %s.\n", u.Postponed.Format("15:04 on 2 January"))
+	case u.PostponedUntil.After(time.Now()):
+		fmt.Fprintf(w, "Nothing newer is taken from friends' boxes until %s.\n", u.PostponedUntil.Format("15:04 on 2 January"))
 	}
 }

@@ -20,8 +20,8 @@ func addVersionFlag(cmd *cobra.Command) {
 // versionText names the release of this program and the highest format level that it reads.
 func versionText() string {
 	release := "development build"
-	if stamp, err := selfupdate.ReadStamp(selfupdate.Self); err == nil {
+	if stamp, err := selfupdate.ReadStamp(selfupdate.SelfExePath); err == nil {
 		release = stamp.Release
 	}
-	return fmt.Sprintf("redhen %s (format level %d)", release, layout.Level)
+	return fmt.Sprintf("redhen %s (format level %d)", release, layout.FormatLevel)
 }

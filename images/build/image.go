@@ -24,129 +24,129 @@ import (
 )
 
 // Names of what Bake makes, in the folder of results.
-func (c *Config) name(ext string) string {
-	return filepath.Join(c.Out, c.Board.File(ext))
+func (c *Config) outputPath(ext string) string {
+	return filepath.Join(c.OutputDir, c.Board.ReleaseFileName(ext))
 }
 
-// Image is the path of a board's image in a folder of results.
-func Image(out string, b layout.Board) string {
-	return (&Config{Out: out, Board: b}).name(".img")
+// ImagePath is the path of a board's image in a folder of results.
+func ImagePath(out string, b layout.Board) string {
+	return (&Config{OutputDir: out, Board: b}).outputPath(".img")
 }
 
-// Update is the path of its update file.
-func Update(out string, b layout.Board) string {
-	return (&Config{Out: out, Board: b}).name(".update")
+// UpdatePath is the path of its update file.
+func UpdatePath(out string, b layout.Board) string {
+	return (&Config{OutputDir: out, Board: b}).outputPath(".update")
 }
 
-// Program is the path of its redhen, for any Linux with that processor.
-func Program(out string, b layout.Board) string {
+// BinaryPath is the path of its redhen, for any Linux with that processor.
+func BinaryPath(out string, b layout.Board) string {
 	return filepath.Join(out, "redhen-linux-"+b.Arch())
 }
 
 // Result is what Bake made.
 type Result struct {
-	layout.About
-	Tree  string // the root as a folder
-	Root  string // its squashfs
-	Lines []Line // for people: what, how large, how long it took, its hash
+	layout.ReleaseInfo
+	RootTreeDir string     // the root as a folder
+	RootFSPath  string     // its squashfs
+	Artifacts   []Artifact // for people: what, how large, how long it took, its hash
 }
 
-// Line is one thing that was made.
-type Line struct {
-	What string
-	Size int64
-	Sum  [32]byte
-	Took time.Duration
+// Artifact is one thing that was made.
+type Artifact struct {
+	Name          string
+	Size          int64
+	SHA256        [32]byte
+	BuildDuration time.Duration
 }
 
 // String is one line of the table that make image prints.
-func (l Line) String() string {
-	return fmt.Sprintf("%-34s %6.1f MiB %7.1f s  %s", l.What, float64(l.Size)/(1<<20), l.Took.Seconds(), hex.EncodeToString(l.Sum[:]))
+func (l Artifact) String() string {
+	return fmt.Sprintf("%-34s %6.1f MiB %7.1f s  %s", l.Name, float64(l.Size)/(1<<20), l.BuildDuration.Seconds(), hex.EncodeToString(l.SHA256[:]))
 }
 
-// Bake makes everything of one board: image, update file, compressed image, program,
+// BuildArtifacts makes everything of one board: image, update file, compressed image, program,
 // checksums and, for Raspberry Pis, the manifest for their Imager.
-func Bake(ctx context.Context, c Config) (Result, error) {
+func BuildArtifacts(ctx context.Context, c Config) (Result, error) {
 	if err := c.validate(ctx); err != nil {
 		return Result{}, err
 	}
-	if err := os.MkdirAll(c.Out, 0o755); err != nil {
+	if err := os.MkdirAll(c.OutputDir, 0o755); err != nil {
 		return Result{}, err
 	}
-	r := Result{About: c.about(), Tree: c.name(".tree"), Root: c.name(".root")}
-	if err := os.RemoveAll(r.Tree); err != nil {
+	r := Result{ReleaseInfo: c.imageMetadata(), RootTreeDir: c.outputPath(".tree"), RootFSPath: c.outputPath(".root")}
+	if err := os.RemoveAll(r.RootTreeDir); err != nil {
 		return r, err
 	}
 	begin := time.Now()
-	if err := Tree(ctx, c, r.Tree); err != nil {
+	if err := CreateRootTree(ctx, c, r.RootTreeDir); err != nil {
 		return r, err
 	}
-	if err := Root(ctx, c, r.Tree, r.Root); err != nil {
+	if err := PackRootFS(ctx, c, r.RootTreeDir, r.RootFSPath); err != nil {
 		return r, err
 	}
-	if err := r.line(&begin, r.Root); err != nil {
+	if err := r.addArtifact(&begin, r.RootFSPath); err != nil {
 		return r, err
 	}
 	for _, step := range []struct {
-		path string
-		make func(context.Context, *Config, string) error
+		path   string
+		create func(context.Context, *Config, string) error
 	}{
-		{c.name(".img"), func(ctx context.Context, c *Config, to string) error { return Assemble(ctx, *c, r.Root, to) }},
-		{c.name(".update"), func(ctx context.Context, c *Config, to string) error { return Pack(ctx, *c, r.Root, to) }},
-		{c.name(".img.xz"), compress},
+		{c.outputPath(".img"), func(ctx context.Context, c *Config, to string) error { return WriteImage(ctx, *c, r.RootFSPath, to) }},
+		{c.outputPath(".update"), func(ctx context.Context, c *Config, to string) error { return WriteUpdate(ctx, *c, r.RootFSPath, to) }},
+		{c.outputPath(".img.xz"), compressImage},
 		// Taken out of the root as installed boxes do it: what they could not unpack is not released.
-		{Program(c.Out, c.Board), func(_ context.Context, _ *Config, to string) error {
-			_, err := selfupdate.Unpack(r.Root, to)
+		{BinaryPath(c.OutputDir, c.Board), func(_ context.Context, _ *Config, to string) error {
+			_, err := selfupdate.ExtractExecutable(r.RootFSPath, to)
 			return err
 		}},
 	} {
-		if err := step.make(ctx, &c, step.path); err != nil {
+		if err := step.create(ctx, &c, step.path); err != nil {
 			return r, err
 		}
-		if step.path == c.name(".img") {
-			if err := r.bootLine(step.path); err != nil {
+		if step.path == c.outputPath(".img") {
+			if err := r.addBootPartitionArtifact(step.path); err != nil {
 				return r, err
 			}
 		}
-		if err := r.line(&begin, step.path); err != nil {
+		if err := r.addArtifact(&begin, step.path); err != nil {
 			return r, err
 		}
 	}
-	return r, errors.Join(c.checksums(r.Lines), c.manifest(r.Lines))
+	return r, errors.Join(c.writeChecksums(r.Artifacts), c.writeImagerManifest(r.Artifacts))
 }
 
-// line notes one file, and how long it took since the last.
-func (r *Result) line(begin *time.Time, path string) error {
-	s, size, err := sum(path)
+// addArtifact notes one file, and how long it took since the last.
+func (r *Result) addArtifact(begin *time.Time, path string) error {
+	s, size, err := hashFile(path)
 	if err != nil {
 		return err
 	}
-	r.Lines = append(r.Lines, Line{What: filepath.Base(path), Size: size, Sum: s, Took: time.Since(*begin)})
+	r.Artifacts = append(r.Artifacts, Artifact{Name: filepath.Base(path), Size: size, SHA256: s, BuildDuration: time.Since(*begin)})
 	*begin = time.Now()
 	return nil
 }
 
-// bootLine notes the hash of the FAT in an image.
-func (r *Result) bootLine(image string) error {
+// addBootPartitionArtifact notes the hash of the FAT in an image.
+func (r *Result) addBootPartitionArtifact(image string) error {
 	f, err := os.Open(image)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	x, h := layout.Part(layout.BootPart), sha256.New()
+	x, h := layout.PartitionExtent(layout.BootPartition), sha256.New()
 	if _, err := io.Copy(h, io.NewSectionReader(f, x.Start, x.Size)); err != nil {
 		return err
 	}
-	r.Lines = append(r.Lines, Line{What: strings.TrimSuffix(filepath.Base(image), ".img") + ".boot", Size: x.Size, Sum: [32]byte(h.Sum(nil))})
+	r.Artifacts = append(r.Artifacts, Artifact{Name: strings.TrimSuffix(filepath.Base(image), ".img") + ".boot", Size: x.Size, SHA256: [32]byte(h.Sum(nil))})
 	return nil
 }
 
-// Assemble writes an image: partition table, FAT, the root in slot a and, with a key, a signature.
-func Assemble(ctx context.Context, c Config, root, to string) error {
+// WriteImage writes an image: partition table, FAT, the root in slot a and, with a key, a signature.
+func WriteImage(ctx context.Context, c Config, root, to string) error {
 	if err := c.validate(ctx); err != nil {
 		return err
 	}
-	onFAT, err := boot(ctx, &c)
+	bootFiles, err := bootPartitionFiles(ctx, &c)
 	if err != nil {
 		return fmt.Errorf("assemble image: %w", err)
 	}
@@ -156,8 +156,8 @@ func Assemble(ctx context.Context, c Config, root, to string) error {
 	}
 	defer f.Close()
 	err = errors.Join(f.Truncate(layout.ImageSize),
-		layout.WriteTable(f, c.Board, layout.ImageSize),
-		card.MakeFAT(f, layout.Part(layout.BootPart), onFAT, c.made()))
+		layout.WritePartitionTable(f, c.Board, layout.ImageSize),
+		card.MakeFAT(f, layout.PartitionExtent(layout.BootPartition), bootFiles, c.releaseTime()))
 	if err != nil {
 		return fmt.Errorf("assemble image: %w", err)
 	}
@@ -166,13 +166,13 @@ func Assemble(ctx context.Context, c Config, root, to string) error {
 		return err
 	}
 	defer in.Close()
-	x := layout.Part(layout.A.RootPart())
+	x := layout.PartitionExtent(layout.SlotA.RootPartition())
 	n, err := io.Copy(io.NewOffsetWriter(f, x.Start), in)
 	if err == nil && n > x.Size {
 		err = fmt.Errorf("the root has %d bytes, a slot %d", n, x.Size)
 	}
-	if err == nil && c.Key != nil {
-		err = card.Sign(f, layout.ImageSize, c.Key)
+	if err == nil && c.SigningKey != nil {
+		err = card.SignImage(f, layout.ImageSize, c.SigningKey)
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("assemble image: %w", err)
@@ -180,87 +180,87 @@ func Assemble(ctx context.Context, c Config, root, to string) error {
 	return nil
 }
 
-// Pack writes an update file.
-func Pack(ctx context.Context, c Config, root, to string) error {
+// WriteUpdate writes an update file.
+func WriteUpdate(ctx context.Context, c Config, root, to string) error {
 	if err := c.validate(ctx); err != nil {
 		return err
 	}
-	inSlot, err := slotFiles(ctx, &c)
+	inSlot, err := slotBootFiles(ctx, &c)
 	if err != nil {
 		return fmt.Errorf("pack update: %w", err)
 	}
-	s, size, err := sum(root)
+	s, size, err := hashFile(root)
 	if err != nil {
 		return err
 	}
-	h := bundle.Header{Board: c.Board, Release: c.Release, Number: c.Number, Level: layout.Level, Lines: lines(&c),
-		Files: []bundle.File{{Name: bundle.RootName, Size: size, Sum: s}}}
+	h := bundle.Header{Board: c.Board, Release: c.ReleaseName, Number: c.ReleaseNumber, Level: layout.FormatLevel, Cmdlines: kernelCmdlines(&c),
+		Files: []bundle.File{{Name: bundle.RootFileName, Size: size, SHA256: s}}}
 	for _, name := range slices.Sorted(maps.Keys(inSlot)) {
 		b := inSlot[name]
-		h.Files = append(h.Files, bundle.File{Name: bundle.BootDir + name, Size: int64(len(b)), Sum: sha256.Sum256(b)})
+		h.Files = append(h.Files, bundle.File{Name: bundle.BootFilePrefix + name, Size: int64(len(b)), SHA256: sha256.Sum256(b)})
 	}
 	f, err := os.Create(to)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	err = bundle.Write(f, h, c.Key, func(name string) (io.ReadCloser, error) {
-		if name == bundle.RootName {
+	err = bundle.Write(f, h, c.SigningKey, func(name string) (io.ReadCloser, error) {
+		if name == bundle.RootFileName {
 			return os.Open(root)
 		}
-		return io.NopCloser(strings.NewReader(string(inSlot[strings.TrimPrefix(name, bundle.BootDir)]))), nil
+		return io.NopCloser(strings.NewReader(string(inSlot[strings.TrimPrefix(name, bundle.BootFilePrefix)]))), nil
 	})
 	return errors.Join(err, f.Close())
 }
 
-// compress makes what people download. Blocks of one size make the same file on
+// compressImage makes what people download. Blocks of one size make the same file on
 // computers with any number of processors.
-func compress(ctx context.Context, c *Config, to string) error {
+func compressImage(ctx context.Context, c *Config, to string) error {
 	os.Remove(to)
-	return run(exec.CommandContext(ctx, "xz", "--keep", "--threads=2", "--block-size=64MiB", "-1", c.name(".img")), c.Log)
+	return runCommand(exec.CommandContext(ctx, "xz", "--keep", "--threads=2", "--block-size=64MiB", "-1", c.outputPath(".img")), c.Log)
 }
 
-// checksums writes a file that sha256sum -c reads.
-func (c *Config) checksums(lines []Line) error {
+// writeChecksums writes a file that sha256sum -c reads.
+func (c *Config) writeChecksums(artifacts []Artifact) error {
 	var b strings.Builder
-	for _, l := range lines {
-		if ext := filepath.Ext(l.What); ext != ".root" && ext != ".boot" {
-			fmt.Fprintf(&b, "%x  %s\n", l.Sum, l.What)
+	for _, l := range artifacts {
+		if ext := filepath.Ext(l.Name); ext != ".root" && ext != ".boot" {
+			fmt.Fprintf(&b, "%x  %s\n", l.SHA256, l.Name)
 		}
 	}
-	return os.WriteFile(c.name(".sha256"), []byte(b.String()), 0o644)
+	return os.WriteFile(c.outputPath(".sha256"), []byte(b.String()), 0o644)
 }
 
-// manifest writes the file that opens Raspberry Pi Imager, for the image at the address
+// writeImagerManifest writes the file that opens Raspberry Pi Imager, for the image at the address
 // or, without one, beside it.
-func (c *Config) manifest(lines []Line) error {
+func (c *Config) writeImagerManifest(artifacts []Artifact) error {
 	if c.Board != layout.ARM64 {
 		return nil
 	}
-	at, err := c.address(c.name(".img.xz"))
+	at, err := c.artifactURL(c.outputPath(".img.xz"))
 	if err != nil {
 		return err
 	}
-	img := seed.Image{Version: c.Release, URL: at, Released: c.made()}
-	for _, l := range lines {
-		switch filepath.Ext(l.What) {
+	img := seed.ImageInfo{Version: c.ReleaseName, URL: at, Released: c.releaseTime()}
+	for _, l := range artifacts {
+		switch filepath.Ext(l.Name) {
 		case ".img":
-			img.Size, img.SHA256 = l.Size, l.Sum
+			img.Size, img.SHA256 = l.Size, l.SHA256
 		case ".xz":
-			img.DownloadSize, img.DownloadSHA256 = l.Size, l.Sum
+			img.DownloadSize, img.DownloadSHA256 = l.Size, l.SHA256
 		}
 	}
-	b, err := seed.Manifest(img)
+	b, err := seed.EncodeManifest(img)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(c.name(seed.ManifestExt), b, 0o644)
+	return os.WriteFile(c.outputPath(seed.ManifestExt), b, 0o644)
 }
 
-// address is where people get a file that was made.
-func (c *Config) address(path string) (string, error) {
-	if c.Address != "" {
-		return url.JoinPath(c.Address, filepath.Base(path))
+// artifactURL is where people get a file that was made.
+func (c *Config) artifactURL(path string) (string, error) {
+	if c.DownloadURL != "" {
+		return url.JoinPath(c.DownloadURL, filepath.Base(path))
 	}
 	here, err := filepath.Abs(path)
 	return (&url.URL{Scheme: "file", Path: here}).String(), err

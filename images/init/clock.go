@@ -11,29 +11,29 @@ import (
 	"redhen/images/layout"
 )
 
-// clockEvery is how often the time is noted: so far behind is a box without a clock chip
+// clockSaveInterval is how often the time is noted: so far behind is a box without a clock chip
 // after a power cut, until it has asked the internet.
-const clockEvery = 10 * time.Minute
+const clockSaveInterval = 10 * time.Minute
 
-// clockFile bears the last known time as its own.
-const clockFile = layout.DataDir + "/clock"
+// lastKnownTimeFile bears the last known time as its own.
+const lastKnownTimeFile = layout.DataDir + "/clock"
 
-// shutdownFile is where gokrazy's ntp writes the time when it is ended. At each start it sets
+// ntpShutdownTimeFile is where gokrazy's ntp writes the time when it is ended. At each start it sets
 // the clock to that, also back: behind a clock chip, or by months after a power cut.
-const shutdownFile = layout.DataDir + "/home/ntp/ntp-time-at-last-shutdown"
+const ntpShutdownTimeFile = layout.DataDir + "/home/ntp/ntp-time-at-last-shutdown"
 
-// setClock sets a clock that shows an earlier time than is known to have been: that of
+// restoreClock sets a clock that shows an earlier time than is known to have been: that of
 // the last note or shutdown, or of the release that runs.
-func (s *system) setClock() {
-	if err := takeShutdown(shutdownFile, clockFile); err != nil {
+func (s *bootState) restoreClock() {
+	if err := consumeShutdownTime(ntpShutdownTimeFile, lastKnownTimeFile); err != nil {
 		log.Printf("take the time of the last shutdown: %v", err)
 	}
-	about, err := layout.ReadAbout(s.root)
+	info, err := layout.ReadReleaseInfo(s.root)
 	if err != nil {
 		log.Print(err)
 	}
-	then, wrong := lastKnown(time.Now(), time.Unix(int64(about.Number), 0), clockFile)
-	if !wrong {
+	then, isBehind := lastKnownTime(time.Now(), time.Unix(int64(info.Number), 0), lastKnownTimeFile)
+	if !isBehind {
 		return
 	}
 	if err := clock.Set(then); err != nil {
@@ -43,42 +43,42 @@ func (s *system) setClock() {
 	log.Printf("the clock was behind; it shows the last known time, %s", then.UTC().Format(time.DateTime))
 }
 
-// takeShutdown takes the time of the last shutdown away from ntp, and notes it unless a later one is.
-func takeShutdown(from, file string) error {
+// consumeShutdownTime takes the time of the last shutdown away from ntp, and notes it unless a later one is.
+func consumeShutdownTime(from, file string) error {
 	b, err := os.ReadFile(from)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	var then time.Time
 	if then.UnmarshalText(b) == nil { // after a power cut it is empty
-		latest, _ := lastKnown(then, then, file)
-		err = noteTime(latest, file)
+		latest, _ := lastKnownTime(then, then, file)
+		err = saveTime(latest, file)
 	}
 	return errors.Join(err, os.Remove(from))
 }
 
-// lastKnown is the latest time that is known to have been, and whether now is before it.
-func lastKnown(now, made time.Time, file string) (then time.Time, wrong bool) {
-	then = made
+// lastKnownTime is the latest time that is known to have been, and whether now is before it.
+func lastKnownTime(now, releaseTime time.Time, file string) (then time.Time, isBehind bool) {
+	then = releaseTime
 	if st, err := os.Stat(file); err == nil && st.ModTime().After(then) {
 		then = st.ModTime()
 	}
 	return then, now.Before(then)
 }
 
-// noteClock notes the time again and again; it ends with the box.
-func noteClock() {
+// saveTimePeriodically notes the time again and again; it ends with the box.
+func saveTimePeriodically() {
 	for {
-		time.Sleep(clockEvery)
-		if err := noteTime(time.Now(), clockFile); err != nil {
+		time.Sleep(clockSaveInterval)
+		if err := saveTime(time.Now(), lastKnownTimeFile); err != nil {
 			log.Printf("note the time: %v", err)
 		}
 	}
 }
 
-// noteTime has a file bear a time. It may be earlier than the one before: the clock began
+// saveTime has a file bear a time. It may be earlier than the one before: the clock began
 // with that, so the internet has set it right since.
-func noteTime(now time.Time, file string) error {
+func saveTime(now time.Time, file string) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

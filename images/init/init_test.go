@@ -10,7 +10,7 @@ import (
 	"redhen/images/layout"
 )
 
-func TestDataMustBeWritable(t *testing.T) {
+func TestIsMountedWritable(t *testing.T) {
 	const other = "/dev/root / squashfs ro,relatime 0 0\n/dev/vda1 /boot vfat rw 0 0\n"
 	for _, c := range []struct {
 		mounts string
@@ -23,31 +23,31 @@ func TestDataMustBeWritable(t *testing.T) {
 		{other + "/dev/vdb4 /perm ext4 rw 0 0\n", false}, // of another card
 		{other, false}, {"", false}, {"short /perm\n", false},
 	} {
-		if got := writable(c.mounts, "/dev/vda4", layout.DataDir); got != c.want {
+		if got := isMountedWritable(c.mounts, "/dev/vda4", layout.DataDir); got != c.want {
 			t.Errorf("%q: %t", c.mounts, got)
 		}
 	}
 }
 
-func TestTroubleIsOnThePageAndTheScreen(t *testing.T) {
-	s := &system{root: fstest.MapFS{}}
-	s.end("The card is <worn> out (%v).", os.ErrPermission)
+func TestStatus_FatalErrorOnPageAndScreen(t *testing.T) {
+	s := &bootState{root: fstest.MapFS{}}
+	s.recordFatal("The card is <worn> out (%v).", os.ErrPermission)
 	w := httptest.NewRecorder()
-	s.only().ServeHTTP(w, httptest.NewRequest("GET", "/anything", nil))
+	s.statusHandler().ServeHTTP(w, httptest.NewRequest("GET", "/anything", nil))
 	if got := w.Body.String(); w.Code != 503 || !strings.Contains(got, "<p>The card is &lt;worn&gt; out (permission denied).</p>") {
 		t.Errorf("%d %s", w.Code, got)
 	}
-	if got := s.screen(); got.Name != "This box cannot run" || got.State != "The card is <worn> out (permission denied)." {
+	if got := s.statusScreen(); got.Title != "This box cannot run" || got.StatusText != "The card is <worn> out (permission denied)." {
 		t.Errorf("the screen shows %+v", got)
 	}
 }
 
-func TestSlotOfTheCommandLine(t *testing.T) {
-	s := &system{root: fstest.MapFS{"proc/cmdline": {Data: []byte(layout.Cmdline(layout.ARM64, layout.B) + "\n")}}}
-	if got := s.slot(); got != layout.B {
+func TestRunningSlot_ReadsKernelCmdline(t *testing.T) {
+	s := &bootState{root: fstest.MapFS{"proc/cmdline": {Data: []byte(layout.Cmdline(layout.ARM64, layout.SlotB) + "\n")}}}
+	if got := s.runningSlot(); got != layout.SlotB {
 		t.Errorf("slot %q", got)
 	}
-	if got := (&system{root: fstest.MapFS{}}).slot(); got != "" {
+	if got := (&bootState{root: fstest.MapFS{}}).runningSlot(); got != "" {
 		t.Errorf("slot %q without a command line", got)
 	}
 }

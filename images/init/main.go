@@ -20,13 +20,13 @@ import (
 
 // programs of the image.
 const (
-	program = "/user/redhen"
-	self    = "/gokrazy/init"
-	modules = "/gokrazy/" // folder of gokrazy's own programs
+	redhenPath    = "/user/redhen"
+	initPath      = "/gokrazy/init"
+	gokrazyBinDir = "/gokrazy/" // folder of gokrazy's own programs
 )
 
 func main() {
-	if asked, err := kmod.AsModprobe(os.Args[1:]); asked {
+	if isModprobe, err := kmod.RunAsModprobe(os.Args[1:]); isModprobe {
 		if err != nil {
 			os.Exit(1) // most of what the kernel asks for is built in, or for other machines
 		}
@@ -38,71 +38,71 @@ func main() {
 	log.SetFlags(0)
 	log.SetPrefix("redhen init: ")
 	begin := time.Now()
-	mountKernel()
-	s := &system{root: os.DirFS("/")}
-	s.prepareData()
-	if err := s.alone(func() error { return gokrazy.Boot(s.release()) }); err != nil {
-		s.trouble(layout.Fault{Code: layout.NotSetUp, Why: err.Error()})
+	mountKernelFilesystems()
+	s := &bootState{root: os.DirFS("/")}
+	s.prepareDataPartition()
+	if err := s.withOtherDisksHidden(func() error { return gokrazy.Boot(s.releaseDescription()) }); err != nil {
+		s.recordFault(layout.Fault{Code: layout.FaultSetupFailed, Detail: err.Error()})
 	}
-	s.mountBoot()
-	loadDrivers()
-	s.dataIsThere()
-	s.dataDisk()
-	hung := wasHung()
-	s.keepTrouble()
-	s.setClock()
-	go noteClock() // ends with the box
-	if s.move == nil {
-		go s.guard() // the same
+	s.mountBootPartition()
+	loadWifiDrivers()
+	s.checkDataMount()
+	s.setUpDataDisk()
+	hung := consumeHangMarker()
+	s.writeFaultsFile()
+	s.restoreClock()
+	go saveTimePeriodically() // ends with the box
+	if s.migration == nil {
+		go s.superviseTrial() // the same
 	}
 	services := s.services()
-	log.Printf("up in %v, slot %s", time.Since(begin).Round(time.Millisecond), s.slot())
+	log.Printf("up in %v, slot %s", time.Since(begin).Round(time.Millisecond), s.runningSlot())
 	if err := gokrazy.SuperviseServices(services); err != nil {
 		log.Printf("supervise: %v", err)
 	} else {
-		go s.keepCables() // ends with the box
+		go s.manageEthernet() // ends with the box
 	}
-	if s.runs() {
-		s.watch(hung)
+	if s.canRunRedhen() {
+		s.runWatchdog(hung)
 	}
-	s.page()
-	go s.show() // ends with the box
-	if s.move != nil {
-		s.move.run()
+	s.serveStatusPage()
+	go s.displayStatus() // ends with the box
+	if s.migration != nil {
+		s.migration.run()
 	}
-	s.awaitDisk()
+	s.rebootWhenDiskAppears()
 	select {}
 }
 
-// loadDrivers loads those of the radios. The kernel asks for further parts of them, and
+// loadWifiDrivers loads those of the radios. The kernel asks for further parts of them, and
 // gets them from this program. Firmware that no image has is taken from the FAT, where
 // people can put it.
-func loadDrivers() {
-	if err := errors.Join(kmod.Register(self), kmod.FirmwareFrom(layout.BootDir+"/firmware")); err != nil {
+func loadWifiDrivers() {
+	if err := errors.Join(kmod.RegisterModprobe(initPath), kmod.SetFirmwarePath(layout.BootDir+"/firmware")); err != nil {
 		log.Print(err)
 	}
-	for _, name := range kmod.Wifi() {
+	for _, name := range kmod.WifiModules() {
 		if err := kmod.Load(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			log.Print(err)
 		}
 	}
 }
 
-// runs reports whether redhen runs: not without a place for data, where it would take
+// canRunRedhen reports whether redhen runs: not without a place for data, where it would take
 // itself for a new box, nor while that moves.
-func (s *system) runs() bool { return len(s.fatal) == 0 && s.move == nil }
+func (s *bootState) canRunRedhen() bool { return len(s.fatalMessages) == 0 && s.migration == nil }
 
 // services are what runs on a box.
-func (s *system) services() []*gokrazy.Service {
+func (s *bootState) services() []*gokrazy.Service {
 	var all []*gokrazy.Service
 	for _, name := range []string{"randomd", "ntp"} {
-		all = append(all, gokrazy.NewService(exec.Command(modules+name)))
+		all = append(all, gokrazy.NewService(exec.Command(gokrazyBinDir+name)))
 	}
-	if !s.runs() {
+	if !s.canRunRedhen() {
 		return all
 	}
-	cmd := exec.Command(program, "run", "--state", layout.StateDir, "--http", ":80", "--boot", layout.BootDir, "--wifi", "--panel")
-	if d := layout.PromoteOf(s.cmdline()); d > 0 {
+	cmd := exec.Command(redhenPath, "run", "--state", layout.StateDir, "--http", ":80", "--boot", layout.BootDir, "--wifi", "--panel")
+	if d := layout.PromoteAfterFromCmdline(s.cmdline()); d > 0 {
 		cmd.Args = append(cmd.Args, "--promote-after", d.String())
 	}
 	cmd.Env = append(os.Environ(), "REDHEN_STATE="+layout.StateDir, "HOME="+layout.StateDir)

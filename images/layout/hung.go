@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// HungFile returns what is to stand at Hung.
-func HungFile(at time.Time) []byte { return []byte(strconv.FormatInt(at.Unix(), 10) + "\n") }
+// EncodeHangMarker returns what is to stand at Hung.
+func EncodeHangMarker(at time.Time) []byte { return []byte(strconv.FormatInt(at.Unix(), 10) + "\n") }
 
-// ReadHung returns when redhen was ended last since it did not answer; false where it was
+// ReadHangMarker returns when redhen was ended last since it did not answer; false where it was
 // not since the box started, and not restarted for that either.
-func ReadHung(root fs.FS) (at time.Time, hung bool) {
-	b, err := ReadSmall(root, Hung[1:])
+func ReadHangMarker(root fs.FS) (at time.Time, hung bool) {
+	b, err := ReadSmallFile(root, HangMarkerPath[1:])
 	if err != nil {
 		return time.Time{}, false
 	}

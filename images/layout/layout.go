@@ -10,23 +10,23 @@ import (
 
 // Numbers of the partitions.
 const (
-	BootPart  = 1 // FAT32: boot loader, one kernel for each slot, room for settings
-	RootAPart = 2 // squashfs
-	RootBPart = 3 // squashfs
-	DataPart  = 4 // ext4: made, and grown to the end of the card, at the first start
+	BootPartition  = 1 // FAT32: boot loader, one kernel for each slot, room for settings
+	RootAPartition = 2 // squashfs
+	RootBPartition = 3 // squashfs
+	DataPartition  = 4 // ext4: made, and grown to the end of the card, at the first start
 )
 
 // Sizes, in bytes.
 const (
-	mib       = 1 << 20
-	Sector    = 512
-	BootStart = 4 * mib
-	BootSize  = 192 * mib // two kernels of 46 MiB and the firmware, more than half of it free
-	RootSize  = 160 * mib
-	DataMin   = 64 * mib
-	DataStart = BootStart + BootSize + 2*RootSize
+	mib         = 1 << 20
+	SectorSize  = 512
+	BootStart   = 4 * mib
+	BootSize    = 192 * mib // two kernels of 46 MiB and the firmware, more than half of it free
+	RootSize    = 160 * mib
+	MinDataSize = 64 * mib
+	DataStart   = BootStart + BootSize + 2*RootSize
 	// ImageSize is the size of an image; it holds the spare partition table at its end.
-	ImageSize = DataStart + DataMin + mib
+	ImageSize = DataStart + MinDataSize + mib
 )
 
 // Board is a kind of image.
@@ -49,11 +49,11 @@ func (b Board) Arch() string {
 	return "amd64"
 }
 
-// File is the name of one of a release's files for the board, by its ending.
-func (b Board) File(ext string) string { return "redhen-" + string(b) + ext }
+// ReleaseFileName is the name of one of a release's files for the board, by its ending.
+func (b Board) ReleaseFileName(ext string) string { return "redhen-" + string(b) + ext }
 
-// Check refuses a board that is none.
-func (b Board) Check() error {
+// Validate refuses a board that is none.
+func (b Board) Validate() error {
 	if b != AMD64 && b != ARM64 {
 		return fmt.Errorf("board %q: want %s or %s", string(b), AMD64, ARM64)
 	}
@@ -65,52 +65,52 @@ type Slot string
 
 // The slots.
 const (
-	A Slot = "a"
-	B Slot = "b"
+	SlotA Slot = "a"
+	SlotB Slot = "b"
 )
 
 // Other returns the slot that is not s.
 func (s Slot) Other() Slot {
-	if s == A {
-		return B
+	if s == SlotA {
+		return SlotB
 	}
-	return A
+	return SlotA
 }
 
-// RootPart is the number of the partition with the slot's root.
-func (s Slot) RootPart() int {
-	if s == B {
-		return RootBPart
+// RootPartition is the number of the partition with the slot's root.
+func (s Slot) RootPartition() int {
+	if s == SlotB {
+		return RootBPartition
 	}
-	return RootAPart
+	return RootAPartition
 }
 
-// Dir is the folder on the FAT with the slot's kernel, by the name that a boot loader
+// KernelDir is the folder on the FAT with the slot's kernel, by the name that a boot loader
 // takes: with slashes, none at the ends.
-func (s Slot) Dir() string { return "redhen/" + string(s) }
+func (s Slot) KernelDir() string { return "redhen/" + string(s) }
 
 // Where a running box finds things.
 const (
-	BootDir  = "/boot"               // the FAT is mounted here
-	DataDir  = "/perm"               // the data partition is mounted here
-	StateDir = "/perm/redhen"        // state directory of the box
-	DiskDir  = "/perm/disk"          // a data disk is mounted here, and its DiskState at StateDir
-	AboutDir = "/etc/redhen"         // about the image: release.json, update.pub
-	Trouble  = "/run/redhen/trouble" // what the start of the system found wrong; see Fault
-	Hung     = "/run/redhen/hung"    // when redhen was ended since it did not answer; see HungFile
+	BootDir          = "/boot"               // the FAT is mounted here
+	DataDir          = "/perm"               // the data partition is mounted here
+	StateDir         = "/perm/redhen"        // state directory of the box
+	DataDiskMountDir = "/perm/disk"          // a data disk is mounted here, and its DataDiskStateDir at StateDir
+	ReleaseInfoDir   = "/etc/redhen"         // about the image: release.json, update.pub
+	BootFaultsPath   = "/run/redhen/trouble" // what the start of the system found wrong; see Fault
+	HangMarkerPath   = "/run/redhen/hung"    // when redhen was ended since it did not answer; see EncodeHangMarker
 )
 
-// DiskState is the folder of a data disk that holds the state directory of the box.
-const DiskState = "redhen"
+// DataDiskStateDir is the folder of a data disk that holds the state directory of the box.
+const DataDiskStateDir = "redhen"
 
 // Names on the FAT.
 const (
-	KernelName  = "vmlinuz"
-	EntriesDir  = "loader/entries"
-	ConfigTxt   = "config.txt"  // of a Raspberry Pi
-	TrybootTxt  = "tryboot.txt" // read instead of it once, when the restart asks for that
-	CmdlineTxt  = "cmdline.txt"
-	SettingsTxt = "redhen.toml" // see provision/seed
+	KernelFile     = "vmlinuz"
+	BootEntriesDir = "loader/entries"
+	ConfigTxt      = "config.txt"  // of a Raspberry Pi
+	TrybootTxt     = "tryboot.txt" // read instead of it once, when the restart asks for that
+	CmdlineTxt     = "cmdline.txt"
+	SettingsFile   = "redhen.toml" // see provision/seed
 )
 
 // Parameter that tells a running box its slot, on the kernel's command line.
@@ -124,37 +124,37 @@ func Cmdline(b Board, s Slot, consoles ...string) string {
 		line += "console=" + c + " "
 	}
 	line += fmt.Sprintf("root=PARTUUID=%s/PARTNROFF=%d ro rootwait init=/gokrazy/init panic=10 oops=panic %s%s",
-		PartGUID(BootPart), s.RootPart()-BootPart, slotParameter, s)
+		PartitionGUID(BootPartition), s.RootPartition()-BootPartition, slotParameter, s)
 	if b == AMD64 {
 		line += " pci=nommconf"
 	}
 	return line
 }
 
-// Relined is a kernel's command line, made by Cmdline, for another slot.
-func Relined(line string, s Slot) string {
-	words := strings.Fields(line)
-	for i, w := range words {
+// CmdlineWithSlot is a kernel's command line, made by Cmdline, for another slot.
+func CmdlineWithSlot(line string, s Slot) string {
+	fields := strings.Fields(line)
+	for i, w := range fields {
 		switch guid, _, found := strings.Cut(w, "/PARTNROFF="); {
 		case found:
-			words[i] = fmt.Sprintf("%s/PARTNROFF=%d", guid, s.RootPart()-BootPart)
+			fields[i] = fmt.Sprintf("%s/PARTNROFF=%d", guid, s.RootPartition()-BootPartition)
 		case strings.HasPrefix(w, slotParameter):
-			words[i] = slotParameter + string(s)
+			fields[i] = slotParameter + string(s)
 		}
 	}
-	return strings.Join(words, " ")
+	return strings.Join(fields, " ")
 }
 
-// SlotOf returns the slot that a kernel's command line names; of another system's, false.
-func SlotOf(cmdline string) (Slot, bool) {
-	v, ok := parameter(cmdline, slotParameter)
-	return Slot(v), ok && (v == string(A) || v == string(B))
+// SlotFromCmdline returns the slot that a kernel's command line names; of another system's, false.
+func SlotFromCmdline(cmdline string) (Slot, bool) {
+	v, ok := lookupParameter(cmdline, slotParameter)
+	return Slot(v), ok && (v == string(SlotA) || v == string(SlotB))
 }
 
-// parameter returns the value of the first parameter that begins so.
-func parameter(cmdline, begin string) (string, bool) {
+// lookupParameter returns the value of the first parameter that begins so.
+func lookupParameter(cmdline, prefix string) (string, bool) {
 	for _, word := range strings.Fields(cmdline) {
-		if v, ok := strings.CutPrefix(word, begin); ok {
+		if v, ok := strings.CutPrefix(word, prefix); ok {
 			return v, true
 		}
 	}

@@ -2,5 +2,5 @@
 
 package layout
 
-// Level is that of a release to come, for tests of circles with two releases.
-const Level = 4
+// FormatLevel is that of a release to come, for tests of circles with two releases.
+const FormatLevel = 4

@@ -9,121 +9,125 @@ import (
 	"time"
 )
 
-// About is what an image says of itself, in AboutDir/AboutFile.
-type About struct {
+// ReleaseInfo is what an image says of itself, in ReleaseInfoDir/ReleaseInfoFile.
+type ReleaseInfo struct {
 	Board   Board  `json:"board"`
 	Release string `json:"release"` // for people
 	Number  uint64 `json:"number"`  // a later release has a larger one
 	Level   uint64 `json:"level"`   // see Level
 }
 
-// Names of the files in AboutDir.
+// Names of the files in ReleaseInfoDir.
 const (
-	AboutFile   = "release.json"
-	TrustedFile = "update.pub" // public keys in hex, one a line: whose updates are installed
+	ReleaseInfoFile = "release.json"
+	TrustedKeysFile = "update.pub" // public keys in hex, one a line: whose updates are installed
 )
 
-// MaxTrusted bounds the keys in TrustedFile.
-const MaxTrusted = 8
+// MaxTrustedKeys bounds the keys in TrustedKeysFile.
+const MaxTrustedKeys = 8
 
-// maxAbout bounds a file in AboutDir, in bytes.
-const maxAbout = 64 << 10
+// maxSmallFileSize bounds a file in ReleaseInfoDir, in bytes.
+const maxSmallFileSize = 64 << 10
 
-// ReadAbout reads what the running image says of itself, from a file system rooted at /.
-func ReadAbout(root fs.FS) (a About, err error) {
-	b, err := ReadSmall(root, path.Join(AboutDir[1:], AboutFile))
+// ReadReleaseInfo reads what the running image says of itself, from a file system rooted at /.
+func ReadReleaseInfo(root fs.FS) (a ReleaseInfo, err error) {
+	b, err := ReadSmallFile(root, path.Join(ReleaseInfoDir[1:], ReleaseInfoFile))
 	if err != nil {
 		return a, fmt.Errorf("what runs here: %w", err)
 	}
 	if err := json.Unmarshal(b, &a); err != nil {
 		return a, fmt.Errorf("what runs here: %w", err)
 	}
-	return a, a.Board.Check()
+	return a, a.Board.Validate()
 }
 
-// ReadSmall reads one of the small files of an image.
-func ReadSmall(root fs.FS, name string) ([]byte, error) {
+// ReadSmallFile reads one of the small files of an image.
+func ReadSmallFile(root fs.FS, name string) ([]byte, error) {
 	st, err := fs.Stat(root, name)
 	if err != nil {
 		return nil, err
 	}
-	if st.Size() > maxAbout {
+	if st.Size() > maxSmallFileSize {
 		return nil, fmt.Errorf("%s has %d bytes", name, st.Size())
 	}
 	return fs.ReadFile(root, name)
 }
 
-// Patience is how long a slot on trial may take until it is healthy, when the
+// DefaultTrialTimeout is how long a slot on trial may take until it is healthy, when the
 // kernel's command line does not say otherwise.
-const Patience = 5 * time.Minute
+const DefaultTrialTimeout = 5 * time.Minute
 
 // Parameters that tests shorten times with.
 const (
-	patienceParameter = "redhen.patience="
-	promoteParameter  = "redhen.promote="
+	trialTimeoutParameter = "redhen.patience="
+	promoteAfterParameter = "redhen.promote="
 )
 
-// PatienceLine is a parameter for the kernel's command line.
-func PatienceLine(d time.Duration) string { return patienceParameter + d.String() }
+// TrialTimeoutArg is a parameter for the kernel's command line.
+func TrialTimeoutArg(d time.Duration) string { return trialTimeoutParameter + d.String() }
 
-// PatienceOf returns the patience that a kernel's command line asks for.
-func PatienceOf(cmdline string) time.Duration {
-	if d := duration(cmdline, patienceParameter); d > 0 {
+// TrialTimeoutFromCmdline returns the patience that a kernel's command line asks for.
+func TrialTimeoutFromCmdline(cmdline string) time.Duration {
+	if d := durationParameter(cmdline, trialTimeoutParameter); d > 0 {
 		return d
 	}
-	return Patience
+	return DefaultTrialTimeout
 }
 
-// PromoteLine is a parameter for the kernel's command line: after how much unbroken
+// PromoteAfterArg is a parameter for the kernel's command line: after how much unbroken
 // contact two houses decide together.
-func PromoteLine(d time.Duration) string { return promoteParameter + d.String() }
+func PromoteAfterArg(d time.Duration) string { return promoteAfterParameter + d.String() }
 
-// PromoteOf returns what a kernel's command line asks for, zero when it does not say.
-func PromoteOf(cmdline string) time.Duration { return duration(cmdline, promoteParameter) }
+// PromoteAfterFromCmdline returns what a kernel's command line asks for, zero when it does not say.
+func PromoteAfterFromCmdline(cmdline string) time.Duration {
+	return durationParameter(cmdline, promoteAfterParameter)
+}
 
-// duration is the value of a parameter, zero when it is none or not above zero.
-func duration(cmdline, name string) time.Duration {
-	v, ok := parameter(cmdline, name)
+// durationParameter is the value of a parameter, zero when it is none or not above zero.
+func durationParameter(cmdline, name string) time.Duration {
+	v, ok := lookupParameter(cmdline, name)
 	if d, err := time.ParseDuration(v); ok && err == nil && d > 0 {
 		return d
 	}
 	return 0
 }
 
-// DiskNames are the names of a disk and its partitions.
-type DiskNames struct {
-	Disk string // "/dev/mmcblk0"
-	dash string
+// DevicePaths are the names of a disk and its partitions.
+type DevicePaths struct {
+	Disk               string // "/dev/mmcblk0"
+	partitionSeparator string
 }
 
-// Part is the name of a partition.
-func (d DiskNames) Part(part int) string { return fmt.Sprintf("%s%s%d", d.Disk, d.dash, part) }
+// Partition is the name of a partition.
+func (d DevicePaths) Partition(part int) string {
+	return fmt.Sprintf("%s%s%d", d.Disk, d.partitionSeparator, part)
+}
 
-// RunningDisk returns the disk that holds the root of the running system; root is
+// FindBootDisk returns the disk that holds the root of the running system; root is
 // rooted at /.
-func RunningDisk(root fs.FS) (DiskNames, error) {
+func FindBootDisk(root fs.FS) (DevicePaths, error) {
 	var st syscall.Stat_t
 	if err := syscall.Stat("/", &st); err != nil {
-		return DiskNames{}, fmt.Errorf("find the disk: %w", err)
+		return DevicePaths{}, fmt.Errorf("find the disk: %w", err)
 	}
 	dev := uint64(st.Dev)
 	major, minor := dev>>8&0xfff|dev>>32&^0xfff, dev&0xff|dev>>12&^0xff // gnu_dev_major, gnu_dev_minor
-	where, err := fs.ReadLink(root, fmt.Sprintf("sys/dev/block/%d:%d", major, minor))
+	sysfsPath, err := fs.ReadLink(root, fmt.Sprintf("sys/dev/block/%d:%d", major, minor))
 	if err != nil {
-		return DiskNames{}, fmt.Errorf("find the disk: %w", err)
+		return DevicePaths{}, fmt.Errorf("find the disk: %w", err)
 	}
-	return diskOf(where)
+	return diskFromSysfsPath(sysfsPath)
 }
 
-// diskOf takes the place of a partition in sysfs apart.
-func diskOf(where string) (DiskNames, error) {
-	name := path.Base(path.Dir(where))
+// diskFromSysfsPath takes the place of a partition in sysfs apart.
+func diskFromSysfsPath(sysfsPath string) (DevicePaths, error) {
+	name := path.Base(path.Dir(sysfsPath))
 	if name == "block" || name == "." || name == "/" {
-		return DiskNames{}, fmt.Errorf("find the disk: %s is no partition", where)
+		return DevicePaths{}, fmt.Errorf("find the disk: %s is no partition", sysfsPath)
 	}
-	d := DiskNames{Disk: "/dev/" + name}
+	d := DevicePaths{Disk: "/dev/" + name}
 	if last := name[len(name)-1]; last >= '0' && last <= '9' {
-		d.dash = "p" // mmcblk0p4, nvme0n1p4
+		d.partitionSeparator = "p" // mmcblk0p4, nvme0n1p4
 	}
 	return d, nil
 }

@@ -15,27 +15,27 @@ import (
 // the first partition by its GUID. They begin with "redhen".
 const diskGUID = "72656468-656E-4000-8000-000000000000"
 
-// DataLabel is what the partition table of a card or of a data disk calls the partition
+// DataPartitionLabel is what the partition table of a card or of a data disk calls the partition
 // that holds the data of a box.
-const DataLabel = "redhen data"
+const DataPartitionLabel = "redhen data"
 
-// PartGUID is the GUID of a partition.
-func PartGUID(part int) string { return fmt.Sprintf("72656468-656E-4000-8000-%012X", part) }
+// PartitionGUID is the GUID of a partition.
+func PartitionGUID(part int) string { return fmt.Sprintf("72656468-656E-4000-8000-%012X", part) }
 
 // Extent is a stretch of a disk, in bytes.
 type Extent struct{ Start, Size int64 }
 
-// Part returns where a partition is in an image. On a card the last one may be larger.
-func Part(part int) Extent {
+// PartitionExtent returns where a partition is in an image. On a card the last one may be larger.
+func PartitionExtent(part int) Extent {
 	switch part {
-	case BootPart:
+	case BootPartition:
 		return Extent{BootStart, BootSize}
-	case RootAPart:
+	case RootAPartition:
 		return Extent{BootStart + BootSize, RootSize}
-	case RootBPart:
+	case RootBPartition:
 		return Extent{BootStart + BootSize + RootSize, RootSize}
 	}
-	return Extent{DataStart, DataMin}
+	return Extent{DataStart, MinDataSize}
 }
 
 // Disk is a card, or an image of one. *os.File is one.
@@ -43,9 +43,9 @@ type Disk interface {
 	backend.WritableFile
 }
 
-// WriteTable writes the partition table of a disk of size bytes: a GPT, and before it
+// WritePartitionTable writes the partition table of a disk of size bytes: a GPT, and before it
 // an MBR that names the first partition too, for the Raspberry Pis that know nothing else.
-func WriteTable(d Disk, b Board, size int64) error {
+func WritePartitionTable(d Disk, b Board, size int64) error {
 	if size < ImageSize {
 		return fmt.Errorf("partition table: %d bytes are too few, want %d", size, ImageSize)
 	}
@@ -53,21 +53,21 @@ func WriteTable(d Disk, b Board, size int64) error {
 	if b == ARM64 {
 		root = gpt.LinuxRootArm64
 	}
-	t := &gpt.Table{GUID: diskGUID, LogicalSectorSize: Sector, PhysicalSectorSize: Sector}
+	t := &gpt.Table{GUID: diskGUID, LogicalSectorSize: SectorSize, PhysicalSectorSize: SectorSize}
 	for _, p := range []struct {
 		part int
 		kind gpt.Type
 		name string
 	}{
-		{BootPart, gpt.EFISystemPartition, "redhen boot"},
-		{RootAPart, root, "redhen a"},
-		{RootBPart, gpt.LinuxFilesystem, "redhen b"},
-		{DataPart, gpt.LinuxFilesystem, DataLabel},
+		{BootPartition, gpt.EFISystemPartition, "redhen boot"},
+		{RootAPartition, root, "redhen a"},
+		{RootBPartition, gpt.LinuxFilesystem, "redhen b"},
+		{DataPartition, gpt.LinuxFilesystem, DataPartitionLabel},
 	} {
-		x := Part(p.part)
+		x := PartitionExtent(p.part)
 		t.Partitions = append(t.Partitions, &gpt.Partition{
-			Index: p.part, Type: p.kind, Name: p.name, GUID: PartGUID(p.part),
-			Start: uint64(x.Start / Sector), Size: uint64(x.Size), End: uint64((x.Start+x.Size)/Sector) - 1,
+			Index: p.part, Type: p.kind, Name: p.name, GUID: PartitionGUID(p.part),
+			Start: uint64(x.Start / SectorSize), Size: uint64(x.Size), End: uint64((x.Start+x.Size)/SectorSize) - 1,
 		})
 	}
 	if err := t.Write(d, size); err != nil {
@@ -81,7 +81,7 @@ func WriteTable(d Disk, b Board, size int64) error {
 
 // hybridMBR names the FAT for old boot ROMs, and the GPT for the kernel.
 func hybridMBR() []byte {
-	b := make([]byte, Sector)
+	b := make([]byte, SectorSize)
 	entry := func(at int, active, kind byte, start, size uint32) {
 		e := b[at : at+16]
 		e[0], e[4] = active, kind
@@ -90,58 +90,58 @@ func hybridMBR() []byte {
 		binary.LittleEndian.PutUint32(e[8:], start)
 		binary.LittleEndian.PutUint32(e[12:], size)
 	}
-	entry(446, 0x80, 0x0c, BootStart/Sector, BootSize/Sector)
-	entry(462, 0, 0xee, 1, BootStart/Sector-1)
+	entry(446, 0x80, 0x0c, BootStart/SectorSize, BootSize/SectorSize)
+	entry(462, 0, 0xee, 1, BootStart/SectorSize-1)
 	b[510], b[511] = 0x55, 0xaa
 	return b
 }
 
-// ErrNotOurs says that a disk has no partition table of ours.
-var ErrNotOurs = errors.New("this is no redhen card")
+// ErrNotRedhenCard says that a disk has no partition table of ours.
+var ErrNotRedhenCard = errors.New("this is no redhen card")
 
-// FindData returns where the data partition of a disk is now.
-func FindData(d backend.File) (Extent, error) {
-	_, p, err := findData(d)
+// FindDataPartition returns where the data partition of a disk is now.
+func FindDataPartition(d backend.File) (Extent, error) {
+	_, p, err := readDataPartition(d)
 	if err != nil {
 		return Extent{}, err
 	}
-	return Extent{int64(p.Start) * Sector, int64(p.Size)}, nil
+	return Extent{int64(p.Start) * SectorSize, int64(p.Size)}, nil
 }
 
-// Grow has the data partition reach to the end of a disk of size bytes, and returns
+// GrowDataPartition has the data partition reach to the end of a disk of size bytes, and returns
 // where it is. It changes nothing when less than a MiB would be gained. A cut leaves
 // the old table or the new one.
-func Grow(d Disk, size int64) (x Extent, grown bool, err error) {
-	t, p, err := findData(d)
+func GrowDataPartition(d Disk, size int64) (x Extent, grown bool, err error) {
+	t, p, err := readDataPartition(d)
 	if err != nil {
 		return Extent{}, false, err
 	}
-	last := uint64(size/Sector) - 34 // the spare table follows
-	if p.End+mib/Sector <= last {
+	last := uint64(size/SectorSize) - 34 // the spare table follows
+	if p.End+mib/SectorSize <= last {
 		t.Resize(uint64(size))
 		p.End = last
-		p.Size = (p.End - p.Start + 1) * Sector
+		p.Size = (p.End - p.Start + 1) * SectorSize
 		t.ProtectiveMBR = false // ours stays
 		if err := t.Write(d, size); err != nil {
 			return Extent{}, false, fmt.Errorf("grow data partition: %w", err)
 		}
 		grown = true
 	}
-	return Extent{int64(p.Start) * Sector, int64(p.Size)}, grown, nil
+	return Extent{int64(p.Start) * SectorSize, int64(p.Size)}, grown, nil
 }
 
-func findData(d backend.File) (*gpt.Table, *gpt.Partition, error) {
-	t, err := gpt.Read(d, Sector, Sector)
+func readDataPartition(d backend.File) (*gpt.Table, *gpt.Partition, error) {
+	t, err := gpt.Read(d, SectorSize, SectorSize)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w: %w", ErrNotOurs, err)
+		return nil, nil, fmt.Errorf("%w: %w", ErrNotRedhenCard, err)
 	}
 	for _, p := range t.Partitions {
-		if p.Index == DataPart && p.GUID == PartGUID(DataPart) && p.Start == DataStart/Sector {
+		if p.Index == DataPartition && p.GUID == PartitionGUID(DataPartition) && p.Start == DataStart/SectorSize {
 			return t, p, nil
 		}
 	}
-	return nil, nil, ErrNotOurs
+	return nil, nil, ErrNotRedhenCard
 }
 
-// Storage gives an open file or device to go-diskfs.
-func Storage(f *os.File) backend.Storage { return file.New(f, false) }
+// DiskfsStorage gives an open file or device to go-diskfs.
+func DiskfsStorage(f *os.File) backend.Storage { return file.New(f, false) }

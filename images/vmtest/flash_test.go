@@ -17,58 +17,58 @@ import (
 	"redhen/provision/seed"
 )
 
-// TestFlashedCardStarts writes a card with the command that people use, and starts from
+// TestFlash_CardBootsWithSettings writes a card with the command that people use, and starts from
 // it: its names are on the page, the code on its screen leads there, and its secrets are
 // off the card. Nobody is known to see that screen, so whoever is at home claims the box
 // without what stands there.
-func TestFlashedCardStarts(t *testing.T) {
-	need(t, layout.AMD64)
+func TestFlash_CardBootsWithSettings(t *testing.T) {
+	requireEmulator(t, layout.AMD64)
 	t.Parallel()
 	dir := t.TempDir()
 	disk := filepath.Join(dir, "card.img")
-	flash := exec.Command(filepath.Join(tree(t, layout.AMD64), "user/redhen"), "flash", "--image", image(t, layout.AMD64),
+	flash := exec.Command(filepath.Join(rootTreePath(t, layout.AMD64), "user/redhen"), "flash", "--image", imagePath(t, layout.AMD64),
 		"--circle", "Hens", "--house", "Mill Lane", "--box", "mill", "--keeper", "anna", "--wifi", "hens", "--country", "GB", disk)
 	flash.Stdin = strings.NewReader("cluck cluck\n")
 	out, err := flash.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "It was read back and is right") || !strings.Contains(string(out), "reading back: 100 %") {
 		t.Fatalf("flash: %v\n%s", err, out)
 	}
-	if s := settings(t, disk); s.House != "Mill Lane" || len(s.Wifi) != 1 || s.Wifi[0].Passphrase != "cluck cluck" {
+	if s := readCardSettings(t, disk); s.HouseName != "Mill Lane" || len(s.Wifi) != 1 || s.Wifi[0].Passphrase != "cluck cluck" {
 		t.Errorf("settings on the card: %+v", s)
 	}
-	if !holds(t, disk, "cluck cluck") {
+	if !bootPartitionContains(t, disk, "cluck cluck") {
 		t.Error("the card has no Wi-Fi password to begin with")
 	}
 	if err := os.Truncate(disk, cardSize); err != nil {
 		t.Fatal(err)
 	}
-	m := start(t, Config{Board: layout.AMD64, Disk: disk, Dir: dir, Extra: []string{"-device", "VGA"}})
-	answers(t, m, "/", "The card gives names to this box")
-	answers(t, m, "/claim", "Mill Lane")
-	until(t, m, "the code on its screen leads to it", func() bool {
-		picture, err := m.Screen()
+	m := startMachine(t, Config{Board: layout.AMD64, Disk: disk, Dir: dir, ExtraArgs: []string{"-device", "VGA"}})
+	waitForPage(t, m, "/", "The card gives names to this box")
+	waitForPage(t, m, "/claim", "Mill Lane")
+	waitUntil(t, m, "the code on its screen leads to it", func() bool {
+		picture, err := m.Screenshot()
 		if err != nil {
 			t.Fatal(err)
 		}
-		said, err := qr.Decode(bytes.NewReader(picture))
-		return err == nil && said == "http://10.0.2.15/" // where QEMU's router has it
+		decoded, err := qr.Decode(bytes.NewReader(picture))
+		return err == nil && decoded == "http://10.0.2.15/" // where QEMU's router has it
 	})
-	claim(t, m)
-	m.Cut()
-	if holds(t, disk, "cluck cluck") {
+	claimBox(t, m)
+	m.CutPower()
+	if bootPartitionContains(t, disk, "cluck cluck") {
 		t.Error("the Wi-Fi's password is still on the card")
 	}
 }
 
-// holds reports whether a text stands anywhere on the FAT of a card.
-func holds(t *testing.T, disk, text string) bool {
+// bootPartitionContains reports whether a text stands anywhere on the FAT of a card.
+func bootPartitionContains(t *testing.T, disk, text string) bool {
 	t.Helper()
 	f, err := os.Open(disk)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	x := layout.Part(layout.BootPart)
+	x := layout.PartitionExtent(layout.BootPartition)
 	b, err := io.ReadAll(io.NewSectionReader(f, x.Start, x.Size))
 	if err != nil {
 		t.Fatal(err)
@@ -76,8 +76,8 @@ func holds(t *testing.T, disk, text string) bool {
 	return bytes.Contains(b, []byte(text))
 }
 
-// settings reads the settings on a card.
-func settings(t *testing.T, disk string) seed.Seed {
+// readCardSettings reads the settings on a card.
+func readCardSettings(t *testing.T, disk string) seed.Seed {
 	t.Helper()
 	f, err := os.Open(disk)
 	if err != nil {
@@ -88,11 +88,11 @@ func settings(t *testing.T, disk string) seed.Seed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := fat.Get(layout.SettingsTxt)
+	b, err := fat.ReadFile(layout.SettingsFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, problems := seed.ParseRedhen(b)
+	s, problems := seed.ParseRedhenTOML(b)
 	if len(problems) > 0 {
 		t.Errorf("settings: %v", problems)
 	}

@@ -13,21 +13,21 @@ import (
 	"redhen/images/layout"
 )
 
-// pace is how long a step of the day may take on a computer with much else to do.
-const pace = 10 * time.Minute
+// stepTimeout is how long a step of the day may take on a computer with much else to do.
+const stepTimeout = 10 * time.Minute
 
-// fresh is a card with the image.
-func fresh(t *testing.T) string {
+// newFlashedCard is a card with the image.
+func newFlashedCard(t *testing.T) string {
 	t.Helper()
 	disk := filepath.Join(t.TempDir(), "card")
-	if err := Card(image(t, layout.AMD64), disk, cardSize); err != nil {
+	if err := WriteCardImage(imagePath(t, layout.AMD64), disk, cardSize); err != nil {
 		t.Fatal(err)
 	}
 	return disk
 }
 
-// onFAT changes the FAT of a card.
-func onFAT(t *testing.T, disk string, change func(*card.FAT) error) {
+// editBootPartition changes the FAT of a card.
+func editBootPartition(t *testing.T, disk string, change func(*card.FATPartition) error) {
 	t.Helper()
 	f, err := os.OpenFile(disk, os.O_RDWR, 0)
 	if err != nil {
@@ -43,13 +43,13 @@ func onFAT(t *testing.T, disk string, change func(*card.FAT) error) {
 	}
 }
 
-// until waits for something of a machine, patiently.
-func until(t *testing.T, m *Machine, what string, wanted func() bool) {
+// waitUntil waits for something of a machine, patiently.
+func waitUntil(t *testing.T, m *Machine, what string, cond func() bool) {
 	t.Helper()
 	begin := time.Now()
-	ctx, end := context.WithTimeout(t.Context(), 2*patience)
-	defer end()
-	if err := m.Until(ctx, wanted); err != nil {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*defaultTimeout)
+	defer cancel()
+	if err := m.WaitUntil(ctx, cond); err != nil {
 		t.Fatalf("wait until %s: %v", what, err)
 	}
 	t.Logf("%s after %.1f s", what, time.Since(begin).Seconds())

@@ -14,57 +14,57 @@ import (
 	"redhen/images/update/selfupdate"
 )
 
-// TestAnInstalledBoxIsInTheCircle has an ordinary Debian, on which redhen is installed by
+// TestInstalledBox_JoinsCircleAndUpdates has an ordinary Debian, on which redhen is installed by
 // its own command, join the circle of a box with the image: files come; it takes the update
 // file of images, under its hardened unit, and goes back from a bad one; and people go on
 // there when the house of the other one is dark.
-func TestAnInstalledBoxIsInTheCircle(t *testing.T) {
-	need(t, layout.AMD64)
-	disk := debian(t)
-	houses := town(t, 2)
+func TestInstalledBox_JoinsCircleAndUpdates(t *testing.T) {
+	requireEmulator(t, layout.AMD64)
+	disk := buildDebianDisk(t)
+	houses := newHouses(t, 2)
 	mill, weir := houses[0], houses[1]
 
-	one := settle(t, mill, fresh(t))
-	answers(t, one, "/", "Hello")
-	claim(t, one)
-	anna := at(t, one, "anna", password).logsIn()
-	anna.knowsWhereSheIs(mill)
-	write(t, one, "before.txt", "written before there was a second house")
+	imageBox := startInHouse(t, mill, newFlashedCard(t))
+	waitForPage(t, imageBox, "/", "Hello")
+	claimBox(t, imageBox)
+	anna := newUser(t, imageBox, "anna", testPassword).logIn()
+	anna.waitForPublicAddr(mill)
+	putFile(t, imageBox, "before.txt", "written before there was a second house")
 
-	two := start(t, Config{
-		Board: layout.AMD64, Disk: disk, Dir: kernelOf(t), House: weir, Direct: true,
-		Line: "root=/dev/vda rootfstype=ext4 rw init=/lib/systemd/systemd net.ifnames=0",
+	installedBox := startMachine(t, Config{
+		Board: layout.AMD64, Disk: disk, Dir: extractImageKernel(t), House: weir, DirectBoot: true,
+		ExtraCmdline: "root=/dev/vda rootfstype=ext4 rw init=/lib/systemd/systemd net.ifnames=0",
 	})
-	answers(t, two, "/", "Hello")
-	clara := at(t, two, "clara", password)
-	clara.joins(anna.invites(), "The Weir", "weir")
-	anna.letsIn(pace)
-	anna.waits("safe in two houses", pace, safeIn(2))
-	at(t, two, "anna", password).arrives()
-	has(t, two, "before.txt", "written before there was a second house")
-	write(t, two, "there.txt", "written at the installed box")
-	has(t, one, "there.txt", "written at the installed box")
+	waitForPage(t, installedBox, "/", "Hello")
+	clara := newUser(t, installedBox, "clara", testPassword)
+	clara.submitJoinForm(anna.createInvite(), "The Weir", "weir")
+	anna.approveJoin(stepTimeout)
+	anna.waitForStatus("safe in two houses", stepTimeout, safeInHouses(2))
+	newUser(t, installedBox, "anna", testPassword).waitForLogin()
+	checkFile(t, installedBox, "before.txt", "written before there was a second house")
+	putFile(t, installedBox, "there.txt", "written at the installed box")
+	checkFile(t, imageBox, "there.txt", "written at the installed box")
 
-	u := updates{t: t, dir: t.TempDir(), keeper: "clara"}
-	for i, r := range []struct{ name, program, diary string }{{"good", "", "was updated to release good"}, {"bad", "crash", "tried release bad"}} {
-		u.installed(two, u.make(r.name, uint64(i+1), r.program, patience))
-		until(t, one, "the diary says: "+r.diary, func() bool { return strings.Contains(words(anna.opens("/circle")), r.diary) })
-		u.runs(two, "good")
+	u := updateFixture{t: t, dir: t.TempDir(), keeper: "clara"}
+	for i, r := range []struct{ name, program, wantEvent string }{{"good", "", "was updated to release good"}, {"bad", "crash", "tried release bad"}} {
+		u.mustInstall(installedBox, u.buildUpdate(r.name, uint64(i+1), r.program, defaultTimeout))
+		waitUntil(t, imageBox, "the diary says: "+r.wantEvent, func() bool { return strings.Contains(visibleText(anna.openPage("/circle")), r.wantEvent) })
+		u.waitForConfirmedRelease(installedBox, "good")
 	}
 
-	one.Cut()
-	has(t, two, "before.txt", "written before there was a second house")
-	write(t, two, "dark.txt", "written while the other house is dark")
-	two.Cut()
-	two = start(t, two.Config)
-	u.runs(two, "good") // systemd starts it again by itself
-	has(t, two, "dark.txt", "written while the other house is dark")
+	imageBox.CutPower()
+	checkFile(t, installedBox, "before.txt", "written before there was a second house")
+	putFile(t, installedBox, "dark.txt", "written while the other house is dark")
+	installedBox.CutPower()
+	installedBox = startMachine(t, installedBox.Config)
+	u.waitForConfirmedRelease(installedBox, "good") // systemd starts it again by itself
+	checkFile(t, installedBox, "dark.txt", "written while the other house is dark")
 }
 
-// kernelOf is a folder with the kernel of the image, which starts a Debian too.
-func kernelOf(t *testing.T) (dir string) {
+// extractImageKernel is a folder with the kernel of the image, which starts a Debian too.
+func extractImageKernel(t *testing.T) (dir string) {
 	t.Helper()
-	f, err := os.Open(image(t, layout.AMD64))
+	f, err := os.Open(imagePath(t, layout.AMD64))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func kernelOf(t *testing.T) (dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := fat.Get(layout.A.Dir() + "/" + layout.KernelName)
+	b, err := fat.ReadFile(layout.SlotA.KernelDir() + "/" + layout.KernelFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,8 +84,8 @@ func kernelOf(t *testing.T) (dir string) {
 	return dir
 }
 
-// debian is the disk of a Debian which runs redhen install at its first start.
-func debian(t *testing.T) (disk string) {
+// buildDebianDisk is the disk of a Debian which runs redhen install at its first start.
+func buildDebianDisk(t *testing.T) (disk string) {
 	t.Helper()
 	for _, tool := range []string{"debootstrap", "mke2fs"} {
 		if _, err := exec.LookPath(tool); err != nil || os.Geteuid() != 0 {
@@ -93,8 +93,8 @@ func debian(t *testing.T) (disk string) {
 		}
 	}
 	root, disk := filepath.Join(t.TempDir(), "root"), filepath.Join(t.TempDir(), "disk")
-	must(t, exec.Command("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,udev", "bookworm", root))
-	if _, err := selfupdate.Unpack(image(t, layout.AMD64)+".root", filepath.Join(root, "root/redhen")); err != nil {
+	mustRun(t, exec.Command("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,udev", "bookworm", root))
+	if _, err := selfupdate.ExtractExecutable(imagePath(t, layout.AMD64)+".root", filepath.Join(root, "root/redhen")); err != nil {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{
@@ -105,14 +105,14 @@ func debian(t *testing.T) (disk string) {
 			t.Fatal(err)
 		}
 	}
-	must(t, exec.Command("chroot", root, "systemctl", "enable", "systemd-networkd", "systemd-networkd-wait-online"))
-	must(t, exec.Command("chroot", root, "systemctl", "add-wants", "multi-user.target", "person.service"))
-	must(t, exec.Command("mke2fs", "-q", "-t", "ext4", "-d", root, disk, "2G"))
+	mustRun(t, exec.Command("chroot", root, "systemctl", "enable", "systemd-networkd", "systemd-networkd-wait-online"))
+	mustRun(t, exec.Command("chroot", root, "systemctl", "add-wants", "multi-user.target", "person.service"))
+	mustRun(t, exec.Command("mke2fs", "-q", "-t", "ext4", "-d", root, disk, "2G"))
 	return disk
 }
 
-// must runs a program.
-func must(t *testing.T, cmd *exec.Cmd) {
+// mustRun runs a program.
+func mustRun(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%.3000s", filepath.Base(cmd.Path), err, out)

@@ -11,76 +11,76 @@ import (
 	"time"
 )
 
-// monitorPatience bounds one command of QEMU's monitor.
-const monitorPatience = 30 * time.Second
+// monitorTimeout bounds one command of QEMU's monitor.
+const monitorTimeout = 30 * time.Second
 
-func (m *Machine) socket() string { return filepath.Join(m.Dir, "monitor") }
+func (m *Machine) monitorSocketPath() string { return filepath.Join(m.Dir, "monitor") }
 
-// Order gives one command to QEMU's monitor, and returns what that says. A machine that
+// RunMonitorCommand gives one command to QEMU's monitor, and returns what that says. A machine that
 // has just been switched on has its monitor a moment later.
-func (m *Machine) Order(command string) (string, error) {
-	ctx, end := context.WithTimeout(context.Background(), monitorPatience)
-	defer end()
+func (m *Machine) RunMonitorCommand(command string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), monitorTimeout)
+	defer cancel()
 	var c net.Conn
-	err := m.Until(ctx, func() (there bool) {
+	err := m.WaitUntil(ctx, func() (connected bool) {
 		var err error
-		c, err = net.Dial("unix", m.socket())
+		c, err = net.Dial("unix", m.monitorSocketPath())
 		return err == nil
 	})
 	if err != nil {
 		return "", fmt.Errorf("monitor: %w", err)
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(monitorPatience))
+	c.SetDeadline(time.Now().Add(monitorTimeout))
 	in := bufio.NewReader(c)
-	if _, err := untilPrompt(in); err != nil {
+	if _, err := readUntilPrompt(in); err != nil {
 		return "", fmt.Errorf("monitor: %w", err)
 	}
 	if _, err := fmt.Fprintln(c, command); err != nil {
 		return "", fmt.Errorf("monitor: %w", err)
 	}
-	said, err := untilPrompt(in)
+	output, err := readUntilPrompt(in)
 	if err != nil {
 		return "", fmt.Errorf("monitor, %s: %w", command, err)
 	}
-	return said, nil
+	return output, nil
 }
 
-// untilPrompt reads what stands before the next prompt.
-func untilPrompt(in *bufio.Reader) (string, error) {
+// readUntilPrompt reads what stands before the next prompt.
+func readUntilPrompt(in *bufio.Reader) (string, error) {
 	const prompt = "(qemu) "
-	var said strings.Builder
-	for !strings.HasSuffix(said.String(), prompt) {
+	var output strings.Builder
+	for !strings.HasSuffix(output.String(), prompt) {
 		b, err := in.ReadByte()
 		if err != nil {
-			return said.String(), err
+			return output.String(), err
 		}
-		said.WriteByte(b)
+		output.WriteByte(b)
 	}
-	return strings.TrimSuffix(said.String(), prompt), nil
+	return strings.TrimSuffix(output.String(), prompt), nil
 }
 
-// Screen is a picture, in PNG, of what the machine's screen shows. It has one with
+// Screenshot is a picture, in PNG, of what the machine's screen shows. It has one with
 // "-device VGA" among its Extra, and started by its boot loader.
-func (m *Machine) Screen() ([]byte, error) {
+func (m *Machine) Screenshot() ([]byte, error) {
 	path := filepath.Join(m.Dir, "screen.png")
-	said, err := m.Order("screendump " + path + " -f png")
+	output, err := m.RunMonitorCommand("screendump " + path + " -f png")
 	if err != nil {
 		return nil, err
 	}
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("picture of the screen: %w: %s", err, said)
+		return nil, fmt.Errorf("picture of the screen: %w: %s", err, output)
 	}
 	return b, nil
 }
 
-// Unplug takes the network cable out, or puts it in again.
-func (m *Machine) Unplug(out bool) error {
+// SetCableUnplugged takes the network cable out, or puts it in again.
+func (m *Machine) SetCableUnplugged(unplugged bool) error {
 	state := "on"
-	if out {
+	if unplugged {
 		state = "off"
 	}
-	_, err := m.Order("set_link net " + state)
+	_, err := m.RunMonitorCommand("set_link net " + state)
 	return err
 }

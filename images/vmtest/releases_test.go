@@ -17,109 +17,109 @@ import (
 	"redhen/images/layout"
 )
 
-// TestUpdatesGoOn sends a box of each processor one release after the other: to slot b, a bad one,
+// TestUpdate_ConsecutiveReleases sends a box of each processor one release after the other: to slot b, a bad one,
 // to slot a, and to slot b again. Each good one starts and stays, with all files.
-func TestUpdatesGoOn(t *testing.T) {
+func TestUpdate_ConsecutiveReleases(t *testing.T) {
 	t.Parallel()
 	for _, b := range layout.Boards() {
 		t.Run(b.Arch(), func(t *testing.T) {
-			need(t, b)
+			requireEmulator(t, b)
 			t.Parallel()
-			u := updates{t: t, dir: t.TempDir(), board: b}
-			m := u.boxWith(image(t, b))
-			u.takes(m, "one", 1, layout.B)
-			u.installed(m, u.make("bad", 2, "crash", 10*time.Second))
-			until(t, m, "the bad one is tried and given up", func() bool { return starts(m, layout.A) == 2 && starts(m, layout.B) == 2 })
-			u.runs(m, "one")
-			u.takes(m, "two", 3, layout.A)
-			u.takes(m, "three", 4, layout.B)
-			u.stays(m, "one", "two", "three")
+			u := updateFixture{t: t, dir: t.TempDir(), board: b}
+			m := u.startBoxWithImage(imagePath(t, b))
+			u.upgradeTo(m, "one", 1, layout.SlotB)
+			u.mustInstall(m, u.buildUpdate("bad", 2, "crash", 10*time.Second))
+			waitUntil(t, m, "the bad one is tried and given up", func() bool { return bootCount(m, layout.SlotA) == 2 && bootCount(m, layout.SlotB) == 2 })
+			u.waitForConfirmedRelease(m, "one")
+			u.upgradeTo(m, "two", 3, layout.SlotA)
+			u.upgradeTo(m, "three", 4, layout.SlotB)
+			u.checkSurvivesPowerCut(m, "one", "two", "three")
 		})
 	}
 }
 
-// firstRelease is the commit of the first images, whose entries for the boot loader have no generation.
-const firstRelease = "68d5f35"
+// firstReleaseCommit is the commit of the first images, whose entries for the boot loader have no generation.
+const firstReleaseCommit = "68d5f35"
 
-// TestACardOfTheFirstReleaseComesAlong bakes that image from git, and takes it past the second
+// TestUpdate_FromFirstRelease bakes that image from git, and takes it past the second
 // update, which it could not start.
-func TestACardOfTheFirstReleaseComesAlong(t *testing.T) {
-	need(t, layout.AMD64)
+func TestUpdate_FromFirstRelease(t *testing.T) {
+	requireEmulator(t, layout.AMD64)
 	t.Parallel()
-	u, module := updates{t: t, dir: t.TempDir()}, t.TempDir()
-	must(t, exec.Command("git", "clone", "--quiet", "--no-checkout", "../..", module))
-	must(t, exec.Command("git", "-C", module, "checkout", "--quiet", firstRelease))
+	u, module := updateFixture{t: t, dir: t.TempDir()}, t.TempDir()
+	mustRun(t, exec.Command("git", "clone", "--quiet", "--no-checkout", "../..", module))
+	mustRun(t, exec.Command("git", "-C", module, "checkout", "--quiet", firstReleaseCommit))
 	number, _, err := build.LastCommit(t.Context(), module)
 	if err != nil {
 		t.Fatal(err)
 	}
-	der, err := x509.MarshalPKIXPublicKey(signer().Public())
+	der, err := x509.MarshalPKIXPublicKey(signingKey().Public())
 	if err != nil {
 		t.Fatal(err)
 	}
-	u.bakery(module, "-trust", u.keyFile("PUBLIC KEY", der))
-	m := u.boxWith(build.Image(u.dir, u.of()))
-	u.takes(m, "one", number-testNumber+1, layout.B)
-	until(t, m, "its circle has the level of this release", func() bool {
+	u.runMkimage(module, "-trust", u.writeKeyFile("PUBLIC KEY", der))
+	m := u.startBoxWithImage(build.ImagePath(u.dir, u.targetBoard()))
+	u.upgradeTo(m, "one", number-testReleaseNumber+1, layout.SlotB)
+	waitUntil(t, m, "its circle has the level of this release", func() bool {
 		var box struct{ Agreed uint64 }
-		text, _ := at(t, m, "anna", password).request(http.MethodGet, "/v1/box", nil)
-		return json.Unmarshal([]byte(text), &box) == nil && box.Agreed == layout.Level
+		text, _ := newUser(t, m, "anna", testPassword).sendAPIRequest(http.MethodGet, "/v1/box", nil)
+		return json.Unmarshal([]byte(text), &box) == nil && box.Agreed == layout.FormatLevel
 	})
-	u.takes(m, "two", number-testNumber+2, layout.A)
-	u.stays(m, "one", "two")
+	u.upgradeTo(m, "two", number-testReleaseNumber+2, layout.SlotA)
+	u.checkSurvivesPowerCut(m, "one", "two")
 }
 
-// boxWith is Anna's box, on a fresh card with an image.
-func (u updates) boxWith(image string) *Machine {
+// startBoxWithImage is Anna's box, on a fresh card with an image.
+func (u updateFixture) startBoxWithImage(image string) *Machine {
 	u.t.Helper()
-	c := Config{Board: u.of(), Dir: u.dir, Disk: filepath.Join(u.dir, "card")}
-	if err := Card(image, c.Disk, cardSize); err != nil {
+	c := Config{Board: u.targetBoard(), Dir: u.dir, Disk: filepath.Join(u.dir, "card")}
+	if err := WriteCardImage(image, c.Disk, cardSize); err != nil {
 		u.t.Fatal(err)
 	}
-	m := start(u.t, c)
-	answers(u.t, m, "/", "Hello")
-	claim(u.t, m)
+	m := startMachine(u.t, c)
+	waitForPage(u.t, m, "/", "Hello")
+	claimBox(u.t, m)
 	return m
 }
 
-// takes has a box keep a file of the name of a good release, and then start that once, in a slot.
-func (u updates) takes(m *Machine, release string, number uint64, in layout.Slot) {
+// upgradeTo has a box keep a file of the name of a good release, and then start that once, in a slot.
+func (u updateFixture) upgradeTo(m *Machine, release string, number uint64, wantSlot layout.Slot) {
 	u.t.Helper()
-	write(u.t, m, release, "kept")
-	before := starts(m, in)
-	u.installed(m, u.make(release, number, "", patience))
-	until(u.t, m, "slot "+string(in)+" starts", func() bool { return starts(m, in) > before })
-	u.runs(m, release)
-	if got := starts(m, in) - before; got != 1 {
+	putFile(u.t, m, release, "kept")
+	before := bootCount(m, wantSlot)
+	u.mustInstall(m, u.buildUpdate(release, number, "", defaultTimeout))
+	waitUntil(u.t, m, "slot "+string(wantSlot)+" starts", func() bool { return bootCount(m, wantSlot) > before })
+	u.waitForConfirmedRelease(m, release)
+	if got := bootCount(m, wantSlot) - before; got != 1 {
 		u.t.Errorf("release %s was started %d times", release, got)
 	}
 }
 
-// stays cuts the power: the last of the releases that a box took starts again, with the files of all.
-func (u updates) stays(m *Machine, releases ...string) {
+// checkSurvivesPowerCut cuts the power: the last of the releases that a box took starts again, with the files of all.
+func (u updateFixture) checkSurvivesPowerCut(m *Machine, releases ...string) {
 	u.t.Helper()
-	m.Cut()
-	m = start(u.t, m.Config)
-	u.runs(m, releases[len(releases)-1])
-	if strings.Contains(m.Console(), "on trial") {
+	m.CutPower()
+	m = startMachine(u.t, m.Config)
+	u.waitForConfirmedRelease(m, releases[len(releases)-1])
+	if strings.Contains(m.ConsoleOutput(), "on trial") {
 		u.t.Error("after a power cut the last release is on trial again")
 	}
 	for _, name := range releases {
-		has(u.t, m, name, "kept")
+		checkFile(u.t, m, name, "kept")
 	}
 }
 
-// runs waits until the release that a box runs is confirmed, and sees that it is the wanted one.
-func (u updates) runs(m *Machine, release string) {
+// waitForConfirmedRelease waits until the release that a box runs is confirmed, and sees that it is the wanted one.
+func (u updateFixture) waitForConfirmedRelease(m *Machine, release string) {
 	u.t.Helper()
-	answers(u.t, m, "/healthz", "ok")
-	keeper := at(u.t, m, cmp.Or(u.keeper, "anna"), password)
-	until(u.t, m, "release "+release+" is confirmed", func() bool {
+	waitForPage(u.t, m, "/healthz", "ok")
+	keeper := newUser(u.t, m, cmp.Or(u.keeper, "anna"), testPassword)
+	waitUntil(u.t, m, "release "+release+" is confirmed", func() bool {
 		var now struct {
 			Release string
 			Trial   bool
 		}
-		text, _ := keeper.request(http.MethodGet, "/v1/update", nil)
+		text, _ := keeper.sendAPIRequest(http.MethodGet, "/v1/update", nil)
 		if err := json.Unmarshal([]byte(text), &now); err != nil || now.Release != release {
 			u.t.Fatalf("want release %s, the box says %s", release, text)
 		}

@@ -24,11 +24,11 @@ type BoxID string
 // (libp2p specs, peer-ids).
 var peerIDPrefix = [...]byte{0x00, 0x24, 0x08, 0x01, 0x12, 0x20}
 
-// ErrBadBoxID says that a text or key is no BoxID of an Ed25519 key.
-var ErrBadBoxID = errors.New("not the name of a box")
+// ErrInvalidBoxID says that a text or key is no BoxID of an Ed25519 key.
+var ErrInvalidBoxID = errors.New("not the name of a box")
 
-// BoxIDOf returns the BoxID of a public key of ed25519.PublicKeySize bytes.
-func BoxIDOf(pub ed25519.PublicKey) BoxID {
+// BoxIDFromPublicKey returns the BoxID of a public key of ed25519.PublicKeySize bytes.
+func BoxIDFromPublicKey(pub ed25519.PublicKey) BoxID {
 	return BoxID(base58.Encode(append(peerIDPrefix[:], pub...)))
 }
 
@@ -36,7 +36,7 @@ func BoxIDOf(pub ed25519.PublicKey) BoxID {
 func ParseBoxID(s string) (BoxID, error) {
 	id := BoxID(s)
 	if id.PublicKey() == nil {
-		return "", ErrBadBoxID
+		return "", ErrInvalidBoxID
 	}
 	return id, nil
 }
@@ -144,7 +144,7 @@ func (k Key) IsZero() bool { return k.private == nil }
 func (k Key) Public() ed25519.PublicKey { return k.private.Public().(ed25519.PublicKey) }
 
 // BoxID returns the name of the box whose key this is.
-func (k Key) BoxID() BoxID { return BoxIDOf(k.Public()) }
+func (k Key) BoxID() BoxID { return BoxIDFromPublicKey(k.Public()) }
 
 // Seed returns the 32 secret bytes. Callers store or seal them and nothing else.
 func (k Key) Seed() []byte { return k.private.Seed() }
@@ -152,16 +152,16 @@ func (k Key) Seed() []byte { return k.private.Seed() }
 // Sign signs the message under a purpose, so that a signature made for one use
 // is worth nothing for another: Ed25519 over purpose, a zero byte, message.
 func (k Key) Sign(purpose string, message []byte) []byte {
-	return ed25519.Sign(k.private, signed(purpose, message))
+	return ed25519.Sign(k.private, signingInput(purpose, message))
 }
 
 // Verify reports whether sig is pub's signature of message under purpose. Any
 // length of pub and sig is safe.
 func Verify(pub ed25519.PublicKey, purpose string, message, sig []byte) bool {
-	return len(pub) == ed25519.PublicKeySize && ed25519.Verify(pub, signed(purpose, message), sig)
+	return len(pub) == ed25519.PublicKeySize && ed25519.Verify(pub, signingInput(purpose, message), sig)
 }
 
-func signed(purpose string, message []byte) []byte {
+func signingInput(purpose string, message []byte) []byte {
 	b := make([]byte, 0, len(purpose)+1+len(message))
 	b = append(append(b, purpose...), 0)
 	return append(b, message...)

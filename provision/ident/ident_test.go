@@ -18,7 +18,7 @@ func testKey(t *testing.T, b byte) Key {
 }
 
 // The golden name was computed by go-libp2p's peer.IDFromPublicKey for the same key.
-func TestBoxIDIsThePeerID(t *testing.T) {
+func TestBoxID_EqualsLibp2pPeerID(t *testing.T) {
 	k := testKey(t, 1)
 	const want = "12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5"
 	if got := k.BoxID(); got != want {
@@ -29,7 +29,7 @@ func TestBoxIDIsThePeerID(t *testing.T) {
 	}
 }
 
-func TestParseBoxIDRefuses(t *testing.T) {
+func TestParseBoxID_RejectsInvalidIDs(t *testing.T) {
 	for _, s := range []string{"", "12D3", "Qm", strings.Repeat("1", 52), string(testKey(t, 1).BoxID()) + "1", strings.Repeat("z", 4096)} {
 		if id, err := ParseBoxID(s); err == nil {
 			t.Errorf("%q accepted as %q", s, id)
@@ -37,7 +37,7 @@ func TestParseBoxIDRefuses(t *testing.T) {
 	}
 }
 
-func TestAKeyDoesNotPrintItsSecret(t *testing.T) {
+func TestKey_FormatHidesSecret(t *testing.T) {
 	k := testKey(t, 7)
 	secret := hex.EncodeToString(k.Seed())
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%x", "%q", "%d"} {
@@ -48,7 +48,7 @@ func TestAKeyDoesNotPrintItsSecret(t *testing.T) {
 	}
 }
 
-func TestASignatureHoldsForItsPurposeOnly(t *testing.T) {
+func TestSign_ValidOnlyForItsPurpose(t *testing.T) {
 	k := testKey(t, 3)
 	sig := k.Sign("admit", []byte("x"))
 	if !Verify(k.Public(), "admit", []byte("x"), sig) {
@@ -67,7 +67,7 @@ func TestASignatureHoldsForItsPurposeOnly(t *testing.T) {
 	}
 }
 
-func TestShardIDText(t *testing.T) {
+func TestShardID_StringRoundTrip(t *testing.T) {
 	id := NewShardID()
 	got, err := ParseShardID(id.String())
 	if err != nil || got != id {

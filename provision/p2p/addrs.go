@@ -23,33 +23,33 @@ func isDirect(c network.Conn) bool {
 	return err != nil
 }
 
-// relayDelay is the start that direct dials get before those through relays: a link is
+// relayDialDelay is the start that direct dials get before those through relays: a link is
 // there at once, and becomes direct beside it. A relay that is itself to be dialled is
 // dialled by QUIC first: over TCP it cannot tell us our address, and nobody could punch.
 //
 // A relay that is to be dialled first gets less of a wait, since that dial takes time itself.
 const (
-	relayDelay    = 250 * time.Millisecond
-	farRelayDelay = 100 * time.Millisecond
+	relayDialDelay            = 250 * time.Millisecond
+	unconnectedRelayDialDelay = 100 * time.Millisecond
 )
 
-// rank orders dials. On the local network TCP goes first, since it costs a quarter
+// rankDialAddrs orders dials. On the local network TCP goes first, since it costs a quarter
 // of QUIC's CPU there; elsewhere QUIC does, since it passes NATs. Relays come last.
-func rank(addrs []ma.Multiaddr) []network.AddrDelay {
-	var near, far []ma.Multiaddr
+func rankDialAddrs(addrs []ma.Multiaddr) []network.AddrDelay {
+	var localAddrs, remoteAddrs []ma.Multiaddr
 	for _, a := range addrs {
 		if manet.IsPrivateAddr(a) || manet.IsIPLoopback(a) {
-			near = append(near, a)
+			localAddrs = append(localAddrs, a)
 		} else {
-			far = append(far, a)
+			remoteAddrs = append(remoteAddrs, a)
 		}
 	}
-	out := swarm.DefaultDialRanker(far)
+	out := swarm.DefaultDialRanker(remoteAddrs)
 	for i, a := range out {
 		if _, err := a.Addr.ValueForProtocol(ma.P_CIRCUIT); err == nil {
-			start := relayDelay
+			start := relayDialDelay
 			if _, err := manet.ToIP(a.Addr); err == nil {
-				start = farRelayDelay
+				start = unconnectedRelayDialDelay
 			}
 			if netaddr.IsTCP(a.Addr) {
 				start += swarm.PublicTCPDelay
@@ -57,7 +57,7 @@ func rank(addrs []ma.Multiaddr) []network.AddrDelay {
 			out[i].Delay = min(a.Delay, start)
 		}
 	}
-	for _, a := range near {
+	for _, a := range localAddrs {
 		var d time.Duration
 		if _, err := a.ValueForProtocol(ma.P_TCP); err != nil {
 			d = swarm.PublicTCPDelay
@@ -72,30 +72,30 @@ func rank(addrs []ma.Multiaddr) []network.AddrDelay {
 // local network. TCP and QUIC share each port.
 func (h *Host) Addrs() []netip.AddrPort {
 	var out []netip.AddrPort
-	all, ok := h.h.(interface{ AllAddrs() []ma.Multiaddr })
+	all, ok := h.libp2pHost.(interface{ AllAddrs() []ma.Multiaddr })
 	if ok {
 		for _, m := range all.AllAddrs() {
 			out = append(out, netaddr.AddrPort(m))
 		}
 	}
-	out = append(out, h.seenAddrs()...)
+	out = append(out, h.topObservedAddrs()...)
 	h.mu.Lock()
-	out = append(out, h.mapped...)
-	open := h.verdict.open
+	out = append(out, h.mappedAddrs...)
+	open := h.lastDialBack.reachableAddrs
 	h.mu.Unlock()
 	out = slices.DeleteFunc(out, func(a netip.AddrPort) bool {
 		ip := a.Addr()
 		return !ip.IsValid() || ip.IsUnspecified() || ip.IsLinkLocalUnicast() || ip.IsMulticast() ||
-			netaddr.IsShared(ip) || ip.IsLoopback() && !h.cfg.Loopback
+			netaddr.IsCGNAT(ip) || ip.IsLoopback() && !h.cfg.AdvertiseLoopback
 	})
 	slices.SortStableFunc(out, func(a, b netip.AddrPort) int {
-		return cmp.Or(order(slices.Contains(open, a), slices.Contains(open, b)),
-			cmp.Compare(addrRank(a.Addr()), addrRank(b.Addr())), a.Compare(b))
+		return cmp.Or(compareTrueFirst(slices.Contains(open, a), slices.Contains(open, b)),
+			cmp.Compare(addrSortKey(a.Addr()), addrSortKey(b.Addr())), a.Compare(b))
 	})
 	return slices.Compact(out)
 }
 
-func addrRank(a netip.Addr) int {
+func addrSortKey(a netip.Addr) int {
 	switch {
 	case netaddr.IsPublic(a):
 		return 0
@@ -105,33 +105,33 @@ func addrRank(a netip.Addr) int {
 	return 1
 }
 
-// seenAddrs returns our public QUIC addresses as others see them, at most three,
+// topObservedAddrs returns our public QUIC addresses as others see them, at most three,
 // the most often seen first. (Behind a symmetric NAT every box sees another one.)
-func (h *Host) seenAddrs() []netip.AddrPort {
+func (h *Host) topObservedAddrs() []netip.AddrPort {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	out := slices.SortedFunc(maps.Keys(h.seen), func(a, b netip.AddrPort) int {
-		return cmp.Or(cmp.Compare(h.seen[b], h.seen[a]), a.Compare(b))
+	out := slices.SortedFunc(maps.Keys(h.observedAddrs), func(a, b netip.AddrPort) int {
+		return cmp.Or(cmp.Compare(h.observedAddrs[b], h.observedAddrs[a]), a.Compare(b))
 	})
 	return out[:min(len(out), 3)]
 }
 
-// publicAddrs is where others should punch towards.
-func (h *Host) publicAddrs() []ma.Multiaddr {
+// holePunchAddrs is where others should punch towards.
+func (h *Host) holePunchAddrs() []ma.Multiaddr {
 	var out []ma.Multiaddr
 	for _, a := range h.Addrs() {
 		if netaddr.IsPublic(a.Addr()) {
-			out = append(out, netaddr.QUIC(a))
+			out = append(out, netaddr.QUICMultiaddr(a))
 		}
 	}
 	return out
 }
 
-// Relays returns the boxes through which this box can be reached now.
-func (h *Host) Relays() []ident.BoxID {
+// MemberRelays returns the boxes through which this box can be reached now.
+func (h *Host) MemberRelays() []ident.BoxID {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Sorted(maps.Keys(h.relays))
+	return slices.Sorted(maps.Keys(h.relayReservations))
 }
 
 // AddrsOf returns the addresses at which a box was last heard of.
@@ -140,46 +140,46 @@ func (h *Host) AddrsOf(box ident.BoxID) []netip.AddrPort {
 		return h.Addrs()
 	}
 	h.mu.Lock()
-	hints := slices.Clone(h.hints[box])
+	hints := slices.Clone(h.addrHints[box])
 	h.mu.Unlock()
-	out := append(h.book.Addrs(box), hints...)
+	out := append(h.addrBook.Addrs(box), hints...)
 	slices.SortFunc(out, netip.AddrPort.Compare)
 	return slices.Compact(out)
 }
 
-// Learn tells where a box may be, without proof: from a ticket, a welcome or mDNS.
+// AddAddrHints tells where a box may be, without proof: from a ticket, a welcome or mDNS.
 // The last eight such hints are kept for each box, in memory.
-func (h *Host) Learn(box ident.BoxID, addrs ...netip.AddrPort) {
+func (h *Host) AddAddrHints(box ident.BoxID, addrs ...netip.AddrPort) {
 	h.mu.Lock()
-	hints := h.hints[box]
-	fresh := false
+	hints := h.addrHints[box]
+	added := false
 	for _, a := range addrs {
 		if a.IsValid() && a.Port() != 0 && !slices.Contains(hints, a) {
-			hints, fresh = append(hints, a), true
+			hints, added = append(hints, a), true
 		}
 	}
-	h.hints[box] = hints[max(0, len(hints)-8):]
+	h.addrHints[box] = hints[max(0, len(hints)-8):]
 	h.mu.Unlock()
-	if fresh {
-		h.newWay(box)
+	if added {
+		h.notifyNewRoute(box)
 	}
 }
 
-// keepRecord signs a new record whenever our addresses change, and saves the book.
-func (h *Host) keepRecord(ctx context.Context) {
-	const look = 15 * time.Second // for changes of the machine's own addresses; the rest pokes
-	var saved time.Time
+// runRecordPublisher signs a new record whenever our addresses change, and saves the book.
+func (h *Host) runRecordPublisher(ctx context.Context) {
+	const pollInterval = 15 * time.Second // for changes of the machine's own addresses; the rest pokes
+	var lastSaved time.Time
 	for {
-		h.beginPunching()
-		if h.book.Publish(h.Addrs(), h.Relays(), h.guests.doorUntil(), h.ReachOf(h.self)) {
-			h.nudgeAll()
-			h.change()
-			poke(h.outside)
+		h.startHolePunching()
+		if h.addrBook.Publish(h.Addrs(), h.MemberRelays(), h.accessPolicy.pairingWindowEnd(), h.ReachabilityOf(h.self)) {
+			h.wakeAllLinks()
+			h.notifyChanged()
+			trySignal(h.reachabilitySignal)
 		}
 		ended := ctx.Err() != nil // asked once: what comes before the end is saved
-		if h.book.Due(saved) == 0 || ended {
-			saved = time.Now()
-			if err := h.book.Save(); err != nil {
+		if h.addrBook.TimeUntilSave(lastSaved) == 0 || ended {
+			lastSaved = time.Now()
+			if err := h.addrBook.Save(); err != nil {
 				h.log.Warn("address book not saved", "err", err)
 			}
 		}
@@ -188,8 +188,8 @@ func (h *Host) keepRecord(ctx context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(min(look, h.book.Due(saved))):
-		case <-h.republish:
+		case <-time.After(min(pollInterval, h.addrBook.TimeUntilSave(lastSaved))):
+		case <-h.republishSignal:
 		}
 	}
 }

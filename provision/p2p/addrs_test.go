@@ -11,7 +11,7 @@ import (
 )
 
 // On the local network TCP costs a quarter of QUIC's CPU; QUIC passes NATs.
-func TestTCPFirstNearQUICFirstFarRelaysLast(t *testing.T) {
+func TestRankDialAddrs_OrdersByNetworkAndTransport(t *testing.T) {
 	const relay = "/p2p/12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5/p2p-circuit"
 	var all []ma.Multiaddr
 	for _, s := range []string{
@@ -20,7 +20,7 @@ func TestTCPFirstNearQUICFirstFarRelaysLast(t *testing.T) {
 		all = append(all, ma.StringCast(s))
 	}
 	delay := map[string]time.Duration{}
-	for _, r := range rank(all) {
+	for _, r := range rankDialAddrs(all) {
 		delay[r.Addr.String()] = r.Delay
 	}
 	if len(delay) != len(all) {
@@ -37,48 +37,48 @@ func TestTCPFirstNearQUICFirstFarRelaysLast(t *testing.T) {
 	}
 }
 
-func addrs(s ...string) (out []netip.AddrPort) {
+func mustParseAddrs(s ...string) (out []netip.AddrPort) {
 	for _, a := range s {
 		out = append(out, netip.MustParseAddrPort(a))
 	}
 	return out
 }
 
-func TestPublicAddressesComeFirst(t *testing.T) {
-	h := testHost(t, Config{})
+func TestAddrs_ListsPublicAddressesFirst(t *testing.T) {
+	h := newTestHost(t, Config{})
 	seen := netip.MustParseAddrPort("8.8.8.8:99")
-	h.seen[seen] = 1
-	want := []netip.AddrPort{seen, netip.AddrPortFrom(loopback, uint16(h.Port()))}
+	h.observedAddrs[seen] = 1
+	want := []netip.AddrPort{seen, netip.AddrPortFrom(loopbackIP, uint16(h.Port()))}
 	if got := h.Addrs(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
-func TestTheMostSeenAddressesAreTold(t *testing.T) {
-	h := testHost(t, Config{})
+func TestTopObservedAddrs_ReturnsMostFrequent(t *testing.T) {
+	h := newTestHost(t, Config{})
 	for i, n := range []int{1, 4, 2, 3} {
-		h.seen[netip.AddrPortFrom(netip.AddrFrom4([4]byte{8, 0, 0, byte(i)}), 1)] = n
+		h.observedAddrs[netip.AddrPortFrom(netip.AddrFrom4([4]byte{8, 0, 0, byte(i)}), 1)] = n
 	}
-	if got, want := h.seenAddrs(), addrs("8.0.0.1:1", "8.0.0.3:1", "8.0.0.2:1"); !slices.Equal(got, want) {
+	if got, want := h.topObservedAddrs(), mustParseAddrs("8.0.0.1:1", "8.0.0.3:1", "8.0.0.2:1"); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
-func TestHintsAreBoundedAndOnlyAboutMembersWhenFound(t *testing.T) {
-	h := testHost(t, Config{})
-	box, p := testPeer(t)
+func TestAddrHints_AreBoundedAndIgnoreUnknownPeers(t *testing.T) {
+	h := newTestHost(t, Config{})
+	box, p := newTestPeer(t)
 	info := peer.AddrInfo{ID: p, Addrs: []ma.Multiaddr{ma.StringCast("/ip4/192.168.1.9/tcp/1"), ma.StringCast("/ip4/127.0.0.1/tcp/1")}}
-	found{h}.HandlePeerFound(info)
+	mdnsNotifee{h}.HandlePeerFound(info)
 	if got := h.AddrsOf(box); len(got) != 0 {
 		t.Errorf("a stranger was noted: %v", got)
 	}
 	h.SetMembers([]Member{{Box: box}})
-	found{h}.HandlePeerFound(info)
-	if got, want := h.AddrsOf(box), addrs("192.168.1.9:1"); !slices.Equal(got, want) {
+	mdnsNotifee{h}.HandlePeerFound(info)
+	if got, want := h.AddrsOf(box), mustParseAddrs("192.168.1.9:1"); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	for i := range 100 {
-		h.Learn(box, netip.AddrPortFrom(loopback, uint16(i)))
+		h.AddAddrHints(box, netip.AddrPortFrom(loopbackIP, uint16(i)))
 	}
 	if got := h.AddrsOf(box); len(got) != 8 {
 		t.Errorf("%d hints kept", len(got))
@@ -86,27 +86,27 @@ func TestHintsAreBoundedAndOnlyAboutMembersWhenFound(t *testing.T) {
 }
 
 // An address that a connection did not begin with means that ours has changed.
-func TestAMovedAddressIsNoticed(t *testing.T) {
-	h := testHost(t, Config{})
-	st := &conn{}
+func TestHeartbeat_DetectsOwnAddressChange(t *testing.T) {
+	h := newTestHost(t, Config{})
+	st := &connState{}
 	raw := func(s string) []byte { b, _ := netip.MustParseAddrPort(s).MarshalBinary(); return b }
 	for i, step := range []struct {
 		seen []byte
 		want error
-	}{{nil, nil}, {raw("8.8.8.8:1"), nil}, {raw("8.8.8.8:1"), nil}, {nil, nil}, {raw("8.8.8.8:2"), errMoved}} {
-		if err := h.learn(st, 100*time.Millisecond, step.seen); err != step.want {
+	}{{nil, nil}, {raw("8.8.8.8:1"), nil}, {raw("8.8.8.8:1"), nil}, {nil, nil}, {raw("8.8.8.8:2"), errOwnAddrChanged}} {
+		if err := h.recordHeartbeatReply(st, 100*time.Millisecond, step.seen); err != step.want {
 			t.Errorf("step %d: got %v, want %v", i, err, step.want)
 		}
 	}
-	if err := h.learn(st, time.Millisecond, []byte("x")); err == nil {
+	if err := h.recordHeartbeatReply(st, time.Millisecond, []byte("x")); err == nil {
 		t.Error("garbage taken")
 	}
-	if st.rtt > 100*time.Millisecond || st.rtt < 80*time.Millisecond {
-		t.Errorf("smoothed round trip %v", st.rtt)
+	if st.smoothedRTT > 100*time.Millisecond || st.smoothedRTT < 80*time.Millisecond {
+		t.Errorf("smoothed round trip %v", st.smoothedRTT)
 	}
-	lan := &conn{}
+	lan := &connState{}
 	for _, s := range []string{"192.168.1.2:1", "192.168.1.2:2"} {
-		if err := h.learn(lan, time.Millisecond, raw(s)); err != nil {
+		if err := h.recordHeartbeatReply(lan, time.Millisecond, raw(s)); err != nil {
 			t.Errorf("on the local network: %v", err)
 		}
 	}

@@ -14,33 +14,33 @@ import (
 	"redhen/provision/wire"
 )
 
-const bookProtocol = "/redhen/book/1"
+const addrBookProtocol = "/redhen/book/1"
 
-// gossip sends the records that the other end lacks, and returns when to look again.
-func (h *Host) gossip(ctx context.Context, l *link, c network.Conn) time.Duration {
-	if l.conn != c {
-		l.conn, l.sent, l.told = c, nil, time.Time{}
+// gossipRecords sends the records that the other end lacks, and returns when to look again.
+func (h *Host) gossipRecords(ctx context.Context, l *memberLink, c network.Conn) time.Duration {
+	if l.gossipConn != c {
+		l.gossipConn, l.sentRecordSeqs, l.lastGossip = c, nil, time.Time{}
 	}
-	records, next := h.book.Unsent(l.sent)
+	records, next := h.addrBook.UnsentRecords(l.sentRecordSeqs)
 	if len(records) == 0 {
-		return lookAgain
+		return linkCheckInterval
 	}
-	if wait := minRedial - time.Since(l.told); wait > 0 {
+	if wait := minRedialDelay - time.Since(l.lastGossip); wait > 0 {
 		return wait
 	}
-	l.told = time.Now()
-	if err := h.sendBook(ctx, l.box, records); err != nil {
-		return minRedial // not a member there yet, or a bad path, which beats find out
+	l.lastGossip = time.Now()
+	if err := h.sendRecords(ctx, l.box, records); err != nil {
+		return minRedialDelay // not a member there yet, or a bad path, which beats find out
 	}
-	l.sent = next
-	return lookAgain
+	l.sentRecordSeqs = next
+	return linkCheckInterval
 }
 
-// sendBook returns nil once the other end has taken the records.
-func (h *Host) sendBook(ctx context.Context, to ident.BoxID, records [][]byte) error {
+// sendRecords returns nil once the other end has taken the records.
+func (h *Host) sendRecords(ctx context.Context, to ident.BoxID, records [][]byte) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	s, err := h.Open(ctx, to, bookProtocol)
+	s, err := h.Open(ctx, to, addrBookProtocol)
 	if err != nil {
 		return err
 	}
@@ -58,50 +58,50 @@ func (h *Host) sendBook(ctx context.Context, to ident.BoxID, records [][]byte) e
 	return nil
 }
 
-// receiveBook takes records and passes news on.
-func (h *Host) receiveBook(_ context.Context, from ident.BoxID, s Stream) {
+// handleRecords takes records and passes news on.
+func (h *Host) handleRecords(_ context.Context, from ident.BoxID, s Stream) {
 	s.SetDeadline(time.Now().Add(dialTimeout))
 	var records [][]byte
-	if err := wire.Read(s, addrbook.MaxBytes, &records); err != nil {
+	if err := wire.Read(s, addrbook.MaxBookSize, &records); err != nil {
 		s.Reset()
 		return
 	}
-	news := false
+	anyNew := false
 	for _, raw := range records[:min(len(records), 2*MaxMembers)] {
-		box, fresh, err := h.book.Put(raw, h.guests.member)
+		box, isNew, err := h.addrBook.Put(raw, h.accessPolicy.isMember)
 		if err != nil {
 			h.log.Warn("address record refused", "box", from.Short(), "err", err)
 			s.Reset()
 			return
 		}
-		if fresh {
-			news = true
-			h.newWay(box)
+		if isNew {
+			anyNew = true
+			h.notifyNewRoute(box)
 		}
 	}
-	if news {
-		poke(h.republish)
-		poke(h.rents.news)
-		h.nudgeAll()
-		h.change()
+	if anyNew {
+		trySignal(h.republishSignal)
+		trySignal(h.rentedRelays.wake)
+		h.wakeAllLinks()
+		h.notifyChanged()
 	}
 }
 
-// Record returns what this box signed of itself last: its addresses, and the relays
+// OwnAddrRecord returns what this box signed of itself last: its addresses, and the relays
 // through which it is reached.
-func (h *Host) Record() []byte { return h.book.Own() }
+func (h *Host) OwnAddrRecord() []byte { return h.addrBook.OwnRecord() }
 
-// LearnRecord takes the record of a member from any hand, as it is signed.
-func (h *Host) LearnRecord(raw []byte) error {
-	box, fresh, err := h.book.Put(raw, h.guests.member)
+// AddAddrRecord takes the record of a member from any hand, as it is signed.
+func (h *Host) AddAddrRecord(raw []byte) error {
+	box, isNew, err := h.addrBook.Put(raw, h.accessPolicy.isMember)
 	if err != nil {
 		return err
 	}
-	if fresh {
-		h.newWay(box)
-		poke(h.republish)
-		poke(h.rents.news)
-		h.change()
+	if isNew {
+		h.notifyNewRoute(box)
+		trySignal(h.republishSignal)
+		trySignal(h.rentedRelays.wake)
+		h.notifyChanged()
 	}
 	return nil
 }

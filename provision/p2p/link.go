@@ -17,22 +17,22 @@ import (
 )
 
 const (
-	settle       = 5 * time.Second        // before surplus connections are closed
-	lookAgain    = 10 * time.Second       // at a link that is well
-	firstUpgrade = 300 * time.Millisecond // before we punch ourselves
+	connSettleTime    = 5 * time.Second        // before surplus connections are closed
+	linkCheckInterval = 10 * time.Second       // at a link that is well
+	firstUpgradeDelay = 300 * time.Millisecond // before we punch ourselves
 )
 
-// State says how a box is reached.
-type State int
+// LinkState says how a box is reached.
+type LinkState int
 
 const (
-	None    State = iota // not connected
-	Relayed              // through another member
-	Direct               // without one
+	LinkDown    LinkState = iota // not connected
+	LinkRelayed                  // through another member
+	LinkDirect                   // without one
 )
 
 // String returns one word.
-func (s State) String() string {
+func (s LinkState) String() string {
 	return [...]string{"none", "relayed", "direct"}[s]
 }
 
@@ -44,51 +44,51 @@ type Member struct {
 
 // Link says how a member is reached at this moment.
 type Link struct {
-	Box   ident.BoxID
-	State State
-	Via   ident.BoxID   // the relaying member, while Relayed
-	Since time.Time     // when the connection began, or when it was lost; zero = never connected
-	RTT   time.Duration // smoothed; 0 = not measured
-	Trip  time.Duration // of the last beat alone; see Measure
-	Addr  string        // the other end, as a multiaddr
+	Box     ident.BoxID
+	State   LinkState
+	Via     ident.BoxID   // the relaying member, while Relayed
+	Since   time.Time     // when the connection began, or when it was lost; zero = never connected
+	RTT     time.Duration // smoothed; 0 = not measured
+	LastRTT time.Duration // of the last beat alone; see Measure
+	Addr    string        // the other end, as a multiaddr
 
-	// Ignored is for how long it has taken calls and answered no beat: it does not know this box, or plays dead.
-	Ignored time.Duration
+	// UnansweredFor is for how long it has taken calls and answered no beat: it does not know this box, or plays dead.
+	UnansweredFor time.Duration
 }
 
-// link tends the connections with one member. Only its goroutine touches the
+// memberLink tends the connections with one member. Only its goroutine touches the
 // fields without a lock.
-type link struct {
-	box    ident.BoxID
-	name   string
-	peer   peer.ID
-	nudged chan struct{} // capacity 1
-	stop   context.CancelFunc
+type memberLink struct {
+	box  ident.BoxID
+	name string
+	peer peer.ID
+	wake chan struct{} // capacity 1
+	stop context.CancelFunc
 
-	state    State                 // last seen by report
-	fails    int                   // dials in a row that failed, or whose connection was brief
-	up       time.Time             // when it was connected last
-	tried    time.Time             // last dial
-	next     time.Time             // next dial
-	upgrades int                   // tries in a row to leave the relay
-	upgrade  time.Time             // next such try
-	quic     time.Time             // next try to leave TCP
-	quics    int                   // such tries in all
-	reserve  time.Time             // next try to reserve
-	sent     map[ident.BoxID]int64 // newest records that arrived there over conn
-	conn     network.Conn          // to which sent belongs
-	told     time.Time             // last try to send records
+	state           LinkState             // last seen by report
+	dialFailures    int                   // dials in a row that failed, or whose connection was brief
+	connectedAt     time.Time             // when it was connected last
+	lastDial        time.Time             // last dial
+	nextDial        time.Time             // nextDial dial
+	upgradeAttempts int                   // tries in a row to leave the relay
+	nextUpgrade     time.Time             // next such try
+	nextQUICProbe   time.Time             // next try to leave TCP
+	quicProbeCount  int                   // such tries in all
+	nextReservation time.Time             // next try to reserve
+	sentRecordSeqs  map[ident.BoxID]int64 // newest records that arrived there over conn
+	gossipConn      network.Conn          // to which sent belongs
+	lastGossip      time.Time             // last try to send records
 
-	news  atomic.Bool        // there is a new way to try: no waiting
-	lost  time.Time          // guarded by Host.mu
-	abort context.CancelFunc // ends a dial under way; guarded by Host.mu
+	hasNewRoute    atomic.Bool        // there is a new way to try: no waiting
+	disconnectedAt time.Time          // guarded by Host.mu
+	cancelDial     context.CancelFunc // ends a dial under way; guarded by Host.mu
 
 	// The first and the last of the connections in a row on which no beat was answered; guarded by Host.mu.
-	ignoredSince, ignoredLast time.Time
+	firstUnansweredConn, lastUnansweredConn time.Time
 }
 
-// ignoredGap is the longest pause between two connections in a row.
-const ignoredGap = 4 * maxRedial
+// maxUnansweredConnGap is the longest pause between two connections in a row.
+const maxUnansweredConnGap = 4 * maxRedialDelay
 
 // SetMembers tells who belongs to the circle: the active boxes of the roster, this
 // one included or not. Others are disconnected at once, and links to new ones begun.
@@ -103,29 +103,29 @@ func (h *Host) SetMembers(members []Member) error {
 		}
 		ids = append(ids, m.Box)
 	}
-	gone, fresh := h.guests.set(ids)
+	removed, added := h.accessPolicy.setMembers(ids)
 	h.mu.Lock()
-	for _, b := range gone {
+	for _, b := range removed {
 		if l := h.links[b]; l != nil && l.stop != nil {
 			l.stop()
 		}
 		delete(h.links, b)
-		delete(h.relays, b)
+		delete(h.relayReservations, b)
 	}
 	for _, m := range members {
-		if slices.Contains(fresh, m.Box) {
+		if slices.Contains(added, m.Box) {
 			p, _ := peer.Decode(string(m.Box)) // was parsed above
-			delete(h.rung.need, m.Box)
-			h.links[m.Box] = &link{box: m.Box, name: m.Name, peer: p, nudged: make(chan struct{}, 1)}
+			delete(h.dhtFallback.pairingTargets, m.Box)
+			h.links[m.Box] = &memberLink{box: m.Box, name: m.Name, peer: p, wake: make(chan struct{}, 1)}
 		}
 	}
 	h.mu.Unlock()
-	h.book.Keep(func(b ident.BoxID) bool { return h.guests.known(b) || h.guests.hasLeft(b) })
-	h.sweep()
-	if len(gone)+len(fresh) > 0 {
-		poke(h.reconcile)
-		poke(h.rung.news)
-		h.change()
+	h.addrBook.Retain(func(b ident.BoxID) bool { return h.accessPolicy.isMemberOrPartner(b) || h.accessPolicy.isDeparted(b) })
+	h.closeDisallowedConns()
+	if len(removed)+len(added) > 0 {
+		trySignal(h.membersChanged)
+		trySignal(h.dhtFallback.wake)
+		h.notifyChanged()
 	}
 	return nil
 }
@@ -136,26 +136,26 @@ func (h *Host) SetDeparted(boxes []ident.BoxID) error {
 	if len(boxes) > MaxDeparted {
 		return fmt.Errorf("set departed: %d boxes: more than %d", len(boxes), MaxDeparted)
 	}
-	h.guests.setDeparted(boxes)
-	h.sweep()
+	h.accessPolicy.setDeparted(boxes)
+	h.closeDisallowedConns()
 	return nil
 }
 
 // MaxDeparted bounds the boxes that SetDeparted takes.
 const MaxDeparted = 1024
 
-// sweep closes the connections of those who may not stay.
-func (h *Host) sweep() {
-	for _, c := range h.h.Network().Conns() {
-		if !h.guests.mayStay(boxID(c.RemotePeer())) {
+// closeDisallowedConns closes the connections of those who may not stay.
+func (h *Host) closeDisallowedConns() {
+	for _, c := range h.libp2pHost.Network().Conns() {
+		if !h.accessPolicy.canStayConnected(toBoxID(c.RemotePeer())) {
 			c.Close()
 		}
 	}
 }
 
-// supervise runs one goroutine per link until ctx ends.
-func (h *Host) supervise(ctx context.Context, wg *sync.WaitGroup) {
-	t := time.NewTicker(lookAgain)
+// superviseLinks runs one goroutine per link until ctx ends.
+func (h *Host) superviseLinks(ctx context.Context, wg *sync.WaitGroup) {
+	t := time.NewTicker(linkCheckInterval)
 	defer t.Stop()
 	for {
 		h.mu.Lock()
@@ -163,57 +163,57 @@ func (h *Host) supervise(ctx context.Context, wg *sync.WaitGroup) {
 			if l.stop == nil {
 				linkCtx, stop := context.WithCancel(ctx)
 				l.stop = stop
-				wg.Go(func() { h.tendLink(linkCtx, wg, l) })
+				wg.Go(func() { h.runLinkLoop(linkCtx, wg, l) })
 			}
 		}
 		h.mu.Unlock()
-		h.nudgeAll()
+		h.wakeAllLinks()
 		select {
 		case <-ctx.Done():
 			return
-		case <-h.reconcile:
+		case <-h.membersChanged:
 		case <-t.C:
-			h.sweep() // doors close by themselves
+			h.closeDisallowedConns() // doors close by themselves
 		}
 	}
 }
 
-// nudge has the link of a box looked at.
-func (h *Host) nudge(box ident.BoxID) {
+// wakeLink has the link of a box looked at.
+func (h *Host) wakeLink(box ident.BoxID) {
 	h.mu.Lock()
 	l := h.links[box]
 	h.mu.Unlock()
 	if l != nil {
-		poke(l.nudged)
+		trySignal(l.wake)
 	}
 }
 
-// newWay has a box that is not reached directly dialled without delay. A dial on the
+// notifyNewRoute has a box that is not reached directly dialled without delay. A dial on the
 // old ways gets a moment to succeed, and is then ended for one on all.
-func (h *Host) newWay(box ident.BoxID) {
+func (h *Host) notifyNewRoute(box ident.BoxID) {
 	h.mu.Lock()
 	l := h.links[box]
-	if l != nil && l.abort != nil {
-		time.AfterFunc(newWayGrace, l.abort)
+	if l != nil && l.cancelDial != nil {
+		time.AfterFunc(newRouteGrace, l.cancelDial)
 	}
 	h.mu.Unlock()
 	if l != nil {
-		l.news.Store(true)
-		poke(l.nudged)
+		l.hasNewRoute.Store(true)
+		trySignal(l.wake)
 	}
 }
 
-// nudgeAll has all links looked at.
-func (h *Host) nudgeAll() {
+// wakeAllLinks has all links looked at.
+func (h *Host) wakeAllLinks() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, l := range h.links {
-		poke(l.nudged)
+		trySignal(l.wake)
 	}
 }
 
-// tendLink looks at the link whenever something happened or was due, until ctx ends.
-func (h *Host) tendLink(ctx context.Context, wg *sync.WaitGroup, l *link) {
+// runLinkLoop looks at the link whenever something happened or was due, until ctx ends.
+func (h *Host) runLinkLoop(ctx context.Context, wg *sync.WaitGroup, l *memberLink) {
 	defer l.stop()
 	t := time.NewTimer(0)
 	defer t.Stop()
@@ -222,61 +222,61 @@ func (h *Host) tendLink(ctx context.Context, wg *sync.WaitGroup, l *link) {
 		case <-ctx.Done():
 			return
 		case <-t.C:
-		case <-l.nudged:
+		case <-l.wake:
 		}
-		for _, c := range h.h.Network().ConnsToPeer(l.peer) {
-			h.watchConn(ctx, wg, c)
+		for _, c := range h.libp2pHost.Network().ConnsToPeer(l.peer) {
+			h.startHeartbeats(ctx, wg, c)
 		}
-		t.Reset(h.tend(ctx, l))
+		t.Reset(h.maintainLink(ctx, l))
 	}
 }
 
-// tend does what the link needs now and returns when to look again.
-func (h *Host) tend(ctx context.Context, l *link) time.Duration {
-	state, conns := h.stateOf(l.peer)
-	h.report(l, state)
+// maintainLink does what the link needs now and returns when to look again.
+func (h *Host) maintainLink(ctx context.Context, l *memberLink) time.Duration {
+	state, conns := h.connectionsTo(l.peer)
+	h.updateLinkState(l, state)
 	switch state {
-	case None:
+	case LinkDown:
 		return h.redial(ctx, l)
-	case Relayed:
-		l.steady()
-		h.oneRelayed(l, conns)
-		return min(h.gossip(ctx, l, conns[0]), h.leaveRelay(ctx, l, conns))
+	case LinkRelayed:
+		l.resetBackoffIfStable()
+		h.closeDuplicateRelayedConns(l, conns)
+		return min(h.gossipRecords(ctx, l, conns[0]), h.upgradeRelayedLink(ctx, l, conns))
 	default:
-		l.steady()
-		l.upgrades = 0
-		h.prune(l, conns)
-		h.leaveTCP(ctx, l, conns)
-		h.reserveAt(ctx, l)
-		return h.gossip(ctx, l, conns[0])
+		l.resetBackoffIfStable()
+		l.upgradeAttempts = 0
+		h.closeRedundantConns(l, conns)
+		h.upgradeTCPToQUIC(ctx, l, conns)
+		h.maintainReservation(ctx, l)
+		return h.gossipRecords(ctx, l, conns[0])
 	}
 }
 
-// newRelay has everybody who is not reached dialled through a member that now is.
-func (h *Host) newRelay(relay ident.BoxID) {
+// notifyNewRelay has everybody who is not reached dialled through a member that now is.
+func (h *Host) notifyNewRelay(relay ident.BoxID) {
 	for _, l := range h.Links() {
-		if l.State == None && l.Box != relay {
-			h.newWay(l.Box)
+		if l.State == LinkDown && l.Box != relay {
+			h.notifyNewRoute(l.Box)
 		}
 	}
 }
 
-// stateOf returns how the peer is connected, and the connections of that kind first.
+// connectionsTo returns how the peer is connected, and the connections of that kind first.
 // Those through strangers do not count.
-func (h *Host) stateOf(p peer.ID) (State, []network.Conn) {
-	conns := slices.DeleteFunc(h.h.Network().ConnsToPeer(p), func(c network.Conn) bool { return c.IsClosed() || c.Stat().Limited })
+func (h *Host) connectionsTo(p peer.ID) (LinkState, []network.Conn) {
+	conns := slices.DeleteFunc(h.libp2pHost.Network().ConnsToPeer(p), func(c network.Conn) bool { return c.IsClosed() || c.Stat().Limited })
 	if len(conns) == 0 {
-		return None, nil
+		return LinkDown, nil
 	}
-	slices.SortStableFunc(conns, func(a, b network.Conn) int { return order(isDirect(a), isDirect(b)) })
+	slices.SortStableFunc(conns, func(a, b network.Conn) int { return compareTrueFirst(isDirect(a), isDirect(b)) })
 	if isDirect(conns[0]) {
-		return Direct, conns
+		return LinkDirect, conns
 	}
-	return Relayed, conns
+	return LinkRelayed, conns
 }
 
-// order puts true before false.
-func order(a, b bool) int {
+// compareTrueFirst puts true before false.
+func compareTrueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -286,72 +286,72 @@ func order(a, b bool) int {
 	return 1
 }
 
-// report logs a change of state once.
-func (h *Host) report(l *link, state State) {
+// updateLinkState logs a change of state once.
+func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	if state == l.state {
 		return
 	}
 	h.log.Info("link", "box", l.box.Short(), "name", l.name, "state", state.String())
-	if l.state == None {
-		l.up = time.Now()
+	if l.state == LinkDown {
+		l.connectedAt = time.Now()
 	}
 	l.state = state
-	l.upgrade = time.Now().Add(firstUpgrade) // libp2p punches by itself first
-	if state == Direct {
-		poke(h.outside)
-		h.newRelay(l.box)
+	l.nextUpgrade = time.Now().Add(firstUpgradeDelay) // libp2p punches by itself first
+	if state == LinkDirect {
+		trySignal(h.reachabilitySignal)
+		h.notifyNewRelay(l.box)
 		return
 	}
-	l.next = time.Time{}
-	if state == None && time.Since(l.up) < brief {
-		l.failed() // the other side hangs up: it must not be called without a pause
+	l.nextDial = time.Time{}
+	if state == LinkDown && time.Since(l.connectedAt) < minStableConnAge {
+		l.recordDialFailure() // the other side hangs up: it must not be called without a pause
 	}
 	h.mu.Lock()
-	if state == None && l.ignoredSince.Equal(l.ignoredLast) {
-		l.lost = time.Now()
+	if state == LinkDown && l.firstUnansweredConn.Equal(l.lastUnansweredConn) {
+		l.disconnectedAt = time.Now()
 	}
-	delete(h.relays, l.box)
+	delete(h.relayReservations, l.box)
 	h.mu.Unlock()
-	l.reserve = time.Time{}
-	poke(h.republish)
+	l.nextReservation = time.Time{}
+	trySignal(h.republishSignal)
 }
 
 // Links returns how each member is reached, sorted by name of the box.
 func (h *Host) Links() []Link {
 	h.mu.Lock()
-	links := make([]*link, 0, len(h.links))
+	links := make([]*memberLink, 0, len(h.links))
 	for _, l := range h.links {
 		links = append(links, l)
 	}
 	h.mu.Unlock()
 	out := make([]Link, 0, len(links))
 	for _, l := range links {
-		out = append(out, h.describe(l))
+		out = append(out, h.linkSnapshot(l))
 	}
 	slices.SortFunc(out, func(a, b Link) int { return strings.Compare(string(a.Box), string(b.Box)) })
 	return out
 }
 
-func (h *Host) describe(l *link) Link {
-	state, conns := h.stateOf(l.peer)
+func (h *Host) linkSnapshot(l *memberLink) Link {
+	state, conns := h.connectionsTo(l.peer)
 	out := Link{Box: l.box, State: state}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if state == None {
-		if out.Since = l.lost; time.Since(l.ignoredLast) < ignoredGap {
-			out.Ignored = l.ignoredLast.Sub(l.ignoredSince)
+	if state == LinkDown {
+		if out.Since = l.disconnectedAt; time.Since(l.lastUnansweredConn) < maxUnansweredConnGap {
+			out.UnansweredFor = l.lastUnansweredConn.Sub(l.firstUnansweredConn)
 		}
 		return out
 	}
-	if !l.ignoredSince.IsZero() {
-		out.Ignored = time.Since(l.ignoredSince)
+	if !l.firstUnansweredConn.IsZero() {
+		out.UnansweredFor = time.Since(l.firstUnansweredConn)
 	}
 	c := conns[0]
 	out.Since, out.Addr = c.Stat().Opened, c.RemoteMultiaddr().String()
-	if st := h.conns[c]; st != nil {
-		out.RTT, out.Trip = st.rtt, st.trip
+	if st := h.connStates[c]; st != nil {
+		out.RTT, out.LastRTT = st.smoothedRTT, st.lastRTT
 	}
-	if state == Relayed {
+	if state == LinkRelayed {
 		if via, err := c.RemoteMultiaddr().ValueForProtocol(ma.P_P2P); err == nil {
 			out.Via = ident.BoxID(via)
 		}

@@ -37,12 +37,12 @@ func (h *Host) listen() error {
 	port := uint16(h.cfg.Port)
 	for try := 0; ; try++ {
 		var err error
-		if h.cfg.Port == 0 || h.cfg.Underlay == nil {
-			if port, err = freePort(h.cfg.ListenIP, uint16(h.cfg.Port)); err != nil {
+		if h.cfg.Port == 0 || h.cfg.TransportOverrides == nil {
+			if port, err = findFreePort(h.cfg.ListenIP, uint16(h.cfg.Port)); err != nil {
 				return err
 			}
 		}
-		if h.h, err = h.start(port); err == nil {
+		if h.libp2pHost, err = h.startLibp2pHost(port); err == nil {
 			h.port = port
 			return nil
 		}
@@ -52,10 +52,10 @@ func (h *Host) listen() error {
 	}
 }
 
-// freePort checks that port is free for TCP and UDP, or finds one that is when it
+// findFreePort checks that port is free for TCP and UDP, or finds one that is when it
 // is 0. libp2p shares TCP ports (SO_REUSEPORT), so that without this check two
 // boxes on one port would silently take each other's connections.
-func freePort(ip netip.Addr, port uint16) (uint16, error) {
+func findFreePort(ip netip.Addr, port uint16) (uint16, error) {
 	host := ""
 	if ip.IsValid() {
 		host = ip.String()
@@ -64,7 +64,7 @@ func freePort(ip netip.Addr, port uint16) (uint16, error) {
 		at := net.JoinHostPort(host, fmt.Sprint(port))
 		l, err := net.Listen("tcp", at)
 		if err != nil {
-			return 0, portError("TCP", at, err)
+			return 0, wrapListenError("TCP", at, err)
 		}
 		got := l.Addr().(*net.TCPAddr).Port
 		u, err := net.ListenPacket("udp", net.JoinHostPort(host, fmt.Sprint(got)))
@@ -74,23 +74,23 @@ func freePort(ip netip.Addr, port uint16) (uint16, error) {
 			return uint16(got), nil
 		}
 		if port != 0 {
-			return 0, portError("UDP", at, err)
+			return 0, wrapListenError("UDP", at, err)
 		}
 	}
 	return 0, errors.New("listen: no port is free for both TCP and UDP")
 }
 
-func portError(proto, at string, err error) error {
+func wrapListenError(proto, at string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("listen on %s %s: %w", proto, at, ErrPortTaken)
+		return fmt.Errorf("listen on %s %s: %w", proto, at, ErrPortInUse)
 	}
 	return fmt.Errorf("listen on %s %s: %w", proto, at, err)
 }
 
-// start makes a libp2p host on the port. Every address must listen, except that
+// startLibp2pHost makes a libp2p host on the port. Every address must listen, except that
 // IPv6 may be missing on a machine.
-func (h *Host) start(port uint16) (host.Host, error) {
-	opts, err := h.options()
+func (h *Host) startLibp2pHost(port uint16) (host.Host, error) {
+	opts, err := h.libp2pOptions()
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (h *Host) start(port uint16) (host.Host, error) {
 		ips = []netip.Addr{h.cfg.ListenIP}
 	}
 	for i, ip := range ips {
-		for _, a := range netaddr.Both(netip.AddrPortFrom(ip, port)) {
+		for _, a := range netaddr.Multiaddrs(netip.AddrPortFrom(ip, port)) {
 			if err := lh.Network().Listen(a); err != nil && i == 0 {
 				lh.Close()
 				return nil, err
@@ -113,8 +113,8 @@ func (h *Host) start(port uint16) (host.Host, error) {
 	return lh, nil
 }
 
-// options are libp2p's settings, away from those made for a huge public network.
-func (h *Host) options() ([]libp2p.Option, error) {
+// libp2pOptions are libp2p's settings, away from those made for a huge public network.
+func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 	key, err := crypto.UnmarshalEd25519PrivateKey(ed25519.NewKeyFromSeed(h.cfg.Key.Seed()))
 	if err != nil {
 		return nil, fmt.Errorf("use box key: %w", err)
@@ -123,44 +123,44 @@ func (h *Host) options() ([]libp2p.Option, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make peerstore: %w", err)
 	}
-	limits, err := newLimits()
+	limits, err := newResourceManager()
 	if err != nil {
 		return nil, fmt.Errorf("set limits: %w", err)
 	}
-	published := &publisher{}
+	addrFilter := &identifyAddrFilter{}
 	opts := []libp2p.Option{
 		libp2p.Identity(key),
 		libp2p.Peerstore(store),
 		libp2p.ResourceManager(limits),
 		libp2p.ConnectionManager(&connmgr.NullConnMgr{}),
-		libp2p.ConnectionGater(h.guests),
+		libp2p.ConnectionGater(h.accessPolicy),
 		libp2p.NoListenAddrs, // start listens, so that a refused port is an error
 		libp2p.EnableRelay(),
 		libp2p.ForceReachabilityPrivate(), // no AutoNAT: it asks strangers
 		libp2p.DisableMetrics(),
 		libp2p.UserAgent("redhen"),
-		libp2p.SwarmOpts(swarm.WithDialRanker(rank)),
-		libp2p.AddrsFactory(published.filter),
+		libp2p.SwarmOpts(swarm.WithDialRanker(rankDialAddrs)),
+		libp2p.AddrsFactory(addrFilter.filter),
 		// The black-hole detectors take friends who are off for a dead network.
 		libp2p.UDPBlackHoleSuccessCounter(nil),
 		libp2p.IPv6BlackHoleSuccessCounter(nil),
-		anyClock,
-		libp2p.Transport(h.newQUIC),
+		clockIndependentSecurity,
+		libp2p.Transport(h.newQUICTransport),
 	}
-	h.published = published
-	if h.guests.rent != nil {
-		opts = append(opts, libp2p.BandwidthReporter(passed{h.guests.rent}))
+	h.addrFilter = addrFilter
+	if h.accessPolicy.tenants != nil {
+		opts = append(opts, libp2p.BandwidthReporter(relayTrafficReporter{h.accessPolicy.tenants}))
 	}
-	if h.cfg.Underlay != nil {
-		return append(opts, h.cfg.Underlay...), nil
+	if h.cfg.TransportOverrides != nil {
+		return append(opts, h.cfg.TransportOverrides...), nil
 	}
 	return append(opts, libp2p.Transport(tcp.NewTCPTransport)), nil
 }
 
-// scout makes a host that listens nowhere, under a fresh name, for dials that must
+// newEphemeralHost makes a host that listens nowhere, under a fresh name, for dials that must
 // not come from our own port or bear our own name.
-func (h *Host) scout(more ...libp2p.Option) (host.Host, error) {
-	limits, err := newLimits()
+func (h *Host) newEphemeralHost(more ...libp2p.Option) (host.Host, error) {
+	limits, err := newResourceManager()
 	if err != nil {
 		return nil, fmt.Errorf("set limits of a scout: %w", err)
 	}
@@ -174,11 +174,11 @@ func (h *Host) scout(more ...libp2p.Option) (host.Host, error) {
 		libp2p.UserAgent("redhen"),
 		libp2p.UDPBlackHoleSuccessCounter(nil),
 		libp2p.IPv6BlackHoleSuccessCounter(nil),
-		anyClock,
-		libp2p.Transport(newAnyClockQUIC),
+		clockIndependentSecurity,
+		libp2p.Transport(newClockIndependentQUIC),
 	}
-	if h.cfg.Underlay != nil {
-		opts = append(opts, h.cfg.Underlay...)
+	if h.cfg.TransportOverrides != nil {
+		opts = append(opts, h.cfg.TransportOverrides...)
 	} else {
 		opts = append(opts, libp2p.Transport(tcp.NewTCPTransport))
 	}
@@ -189,13 +189,13 @@ func (h *Host) scout(more ...libp2p.Option) (host.Host, error) {
 	return s, nil
 }
 
-// publisher keeps guessed public addresses out of what identify tells others: a
+// identifyAddrFilter keeps guessed public addresses out of what identify tells others: a
 // peer that knows one dials it in vain before it punches. Guesses travel in signed records.
-type publisher struct {
+type identifyAddrFilter struct {
 	net atomic.Pointer[network.Network]
 }
 
-func (p *publisher) filter(addrs []ma.Multiaddr) []ma.Multiaddr {
+func (p *identifyAddrFilter) filter(addrs []ma.Multiaddr) []ma.Multiaddr {
 	n := p.net.Load()
 	if n == nil {
 		return addrs
@@ -209,14 +209,14 @@ func (p *publisher) filter(addrs []ma.Multiaddr) []ma.Multiaddr {
 	})
 }
 
-// newLimits bounds what peers can make a board of 512 MB spend. The memory is that
+// newResourceManager bounds what peers can make a board of 512 MB spend. The memory is that
 // of full windows, which QUIC and yamux reserve before they are used: a stream over
 // TCP counts 256 KiB at once, so one member gets about 500.
-func newLimits() (network.ResourceManager, error) {
-	const many = 8192
+func newResourceManager() (network.ResourceManager, error) {
+	const maxSystemStreams = 8192
 	cfg := rcmgr.PartialLimitConfig{
 		System: rcmgr.ResourceLimits{
-			Streams: many, StreamsInbound: many, StreamsOutbound: many,
+			Streams: maxSystemStreams, StreamsInbound: maxSystemStreams, StreamsOutbound: maxSystemStreams,
 			Conns: 512, ConnsInbound: 512, ConnsOutbound: 512, FD: 512, Memory: 256 << 20,
 		},
 		Transient: rcmgr.ResourceLimits{
@@ -236,15 +236,15 @@ func newLimits() (network.ResourceManager, error) {
 		rcmgr.WithLimitPerSubnet(perIP, perNet))
 }
 
-// addServices starts relaying for members and hole punching.
-func (h *Host) addServices() error {
-	n := h.h.Network()
-	h.published.net.Store(&n)
-	own, ok := h.h.(interface{ IDService() identify.IDService })
+// startServices starts relaying for members and hole punching.
+func (h *Host) startServices() error {
+	n := h.libp2pHost.Network()
+	h.addrFilter.net.Store(&n)
+	own, ok := h.libp2pHost.(interface{ IDService() identify.IDService })
 	if !ok {
 		return errors.New("libp2p host without identify service")
 	}
-	h.ids = own.IDService()
+	h.identifyService = own.IDService()
 	res := relay.DefaultResources()
 	res.Limit = nil // raft and files pass through: no end after 128 KiB
 	res.BufferSize = 64 << 10
@@ -253,19 +253,19 @@ func (h *Host) addServices() error {
 	res.MaxReservationsPerASN = 2 * MaxMembers
 	res.MaxCircuits = MaxMembers
 	var err error
-	if h.relay, err = relay.New(h.h, relay.WithResources(res), relay.WithACL(h.guests)); err != nil {
+	if h.relayService, err = relay.New(h.libp2pHost, relay.WithResources(res), relay.WithACL(h.accessPolicy)); err != nil {
 		return fmt.Errorf("start relay: %w", err)
 	}
 	return nil
 }
 
-// beginPunching starts hole punching once we know a public address of ours: started
+// startHolePunching starts hole punching once we know a public address of ours: started
 // before, libp2p's service looks for one every 5 s only. It is called by one goroutine.
-func (h *Host) beginPunching() {
-	if h.puncher() != nil || len(h.publicAddrs()) == 0 {
+func (h *Host) startHolePunching() {
+	if h.holePuncher() != nil || len(h.holePunchAddrs()) == 0 {
 		return
 	}
-	s, err := holepunch.NewService(h.h, h.ids, h.publicAddrs, holepunch.DirectDialTimeout(directDialTimeout))
+	s, err := holepunch.NewService(h.libp2pHost, h.identifyService, h.holePunchAddrs, holepunch.DirectDialTimeout(directDialTimeout))
 	if err != nil {
 		h.log.Warn("no hole punching", "err", err)
 		return
@@ -273,7 +273,7 @@ func (h *Host) beginPunching() {
 	h.mu.Lock()
 	closed := h.closed
 	if !closed {
-		h.punch = s
+		h.holePunchService = s
 	}
 	h.mu.Unlock()
 	if closed {
@@ -281,15 +281,15 @@ func (h *Host) beginPunching() {
 		return
 	}
 	for _, l := range h.Links() {
-		if l.State == Relayed {
-			h.newWay(l.Box)
+		if l.State == LinkRelayed {
+			h.notifyNewRoute(l.Box)
 		}
 	}
 }
 
-// puncher returns the service of hole punching, nil before we know an address.
-func (h *Host) puncher() *holepunch.Service {
+// holePuncher returns the service of hole punching, nil before we know an address.
+func (h *Host) holePuncher() *holepunch.Service {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.punch
+	return h.holePunchService
 }

@@ -12,42 +12,42 @@ import (
 )
 
 const (
-	mdnsService = "_redhen-box._udp"
-	mdnsRetry   = time.Minute // after the network had no multicast
+	mdnsServiceName = "_redhen-box._udp"
+	mdnsRetryDelay  = time.Minute // after the network had no multicast
 )
 
-// discover announces this box on the local network and learns where others are,
+// runMDNSDiscovery announces this box on the local network and learns where others are,
 // anew when the machine's addresses change. A network without multicast costs
 // only a try a minute.
-func (h *Host) discover(ctx context.Context) {
-	quiet := false
+func (h *Host) runMDNSDiscovery(ctx context.Context) {
+	errorLogged := false
 	for ctx.Err() == nil {
-		network := localname.Network()
-		s := mdns.NewMdnsService(h.h, mdnsService, found{h})
+		network := localname.AddrFingerprint()
+		s := mdns.NewMdnsService(h.libp2pHost, mdnsServiceName, mdnsNotifee{h})
 		err := s.Start()
-		if err != nil && !quiet {
+		if err != nil && !errorLogged {
 			h.log.Info("no mdns on this network", "err", err)
 		}
-		quiet = err != nil
-		begun := time.Now()
-		for localname.Network() == network && (err == nil || time.Since(begun) < mdnsRetry) && pause(ctx, localname.Look) {
+		errorLogged = err != nil
+		startedAt := time.Now()
+		for localname.AddrFingerprint() == network && (err == nil || time.Since(startedAt) < mdnsRetryDelay) && sleepCtx(ctx, localname.AddrPollInterval) {
 		}
 		s.Close()
 	}
 }
 
-// found hears of boxes on the local network: only a hint, proved by connecting.
-type found struct{ h *Host }
+// mdnsNotifee hears of boxes on the local network: only a hint, proved by connecting.
+type mdnsNotifee struct{ h *Host }
 
 // HandlePeerFound takes the hint when it is about a member, or one that was.
-func (f found) HandlePeerFound(info peer.AddrInfo) {
-	box := boxID(info.ID)
-	if !f.h.guests.known(box) && !f.h.guests.hasLeft(box) {
+func (f mdnsNotifee) HandlePeerFound(info peer.AddrInfo) {
+	box := toBoxID(info.ID)
+	if !f.h.accessPolicy.isMemberOrPartner(box) && !f.h.accessPolicy.isDeparted(box) {
 		return
 	}
 	for _, m := range info.Addrs {
 		if a := netaddr.AddrPort(m); a.IsValid() && !a.Addr().IsLoopback() {
-			f.h.Learn(box, a)
+			f.h.AddAddrHints(box, a)
 		}
 	}
 }

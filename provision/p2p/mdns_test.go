@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-func TestAHostWithMDNSRunsAndEnds(t *testing.T) {
-	a := testHost(t, Config{MDNS: true})
-	stop := run(t, a)
+func TestHost_StartsAndStopsWithMDNS(t *testing.T) {
+	a := newTestHost(t, Config{MDNS: true})
+	stop := startHost(t, a)
 	stop()
 }

@@ -36,45 +36,45 @@ var (
 	ErrNoLink = errors.New("no link to the box")
 	// ErrNotMember says that the box is neither a member nor a box we are pairing with.
 	ErrNotMember = errors.New("not a member of the circle")
-	// ErrPortTaken says that another program listens on the port.
-	ErrPortTaken = errors.New("port is used by another program")
+	// ErrPortInUse says that another program listens on the port.
+	ErrPortInUse = errors.New("port is used by another program")
 	// ErrClosed says that the host has ended.
 	ErrClosed = errors.New("host is closed")
 )
 
 // Config says how a box meets others. Zero values mean the default.
 type Config struct {
-	Key       ident.Key     // the box's key; needed
-	Port      int           // TCP and UDP port; 0 = any free one (the same for both)
-	ListenIP  netip.Addr    // the one address to listen on; zero = all of the machine
-	Loopback  bool          // tell others the loopback address: circles on one machine (implied by a loopback ListenIP)
-	Dir       string        // where the address book is kept; "" = in memory only
-	MDNS      bool          // find members on the local network
-	PortMap   bool          // ask the router for a port
-	MapTCP    []int         // more ports to ask the router for, of other doors on this machine
-	MapTCPNow func() bool   // whether MapTCP is wanted at this moment; nil: never
-	Beat      time.Duration // time between two beats on a connection; 0 = 1 s. Three missed ones close it. See Heard.
-	Logger    *slog.Logger  // nil = none
+	Key                ident.Key     // the box's key; needed
+	Port               int           // TCP and UDP port; 0 = any free one (the same for both)
+	ListenIP           netip.Addr    // the one address to listen on; zero = all of the machine
+	AdvertiseLoopback  bool          // tell others the loopback address: circles on one machine (implied by a loopback ListenIP)
+	Dir                string        // where the address book is kept; "" = in memory only
+	MDNS               bool          // find members on the local network
+	PortMap            bool          // ask the router for a port
+	ExtraTCPPorts      []int         // more ports to ask the router for, of other doors on this machine
+	WantsExtraTCPPorts func() bool   // whether ExtraTCPPorts is wanted at this moment; nil: never
+	HeartbeatInterval  time.Duration // time between two beats on a connection; 0 = 1 s. Three missed ones close it. See Heard.
+	Logger             *slog.Logger  // nil = none
 
 	// FindRouter finds the router to ask; nil = by UPnP and NAT-PMP on the local network.
 	FindRouter func(context.Context) (portmap.Mapper, error)
 
-	// Strangers lets strangers help while no member can be reached from outside, or an
-	// invite is out (SetStrangers changes it); Bootstrap is whom to ask first, nil =
+	// DHTFallback lets strangers help while no member can be reached from outside, or an
+	// invite is out (SetDHTFallback changes it); Bootstrap is whom to ask first, nil =
 	// the public DHT's own.
-	Strangers bool
-	Bootstrap []peer.AddrInfo
+	DHTFallback    bool
+	BootstrapPeers []peer.AddrInfo
 
-	// RelayFor makes the host a rented relay for these circles: it belongs to none.
+	// RelayForCircles makes the host a rented relay for these circles: it belongs to none.
 	// Nil = a box.
-	RelayFor []ident.CircleID
-	// RelayDaily is how many bytes a rented relay passes on for each circle in a day; 0 =
+	RelayForCircles []ident.CircleID
+	// RelayDailyByteLimit is how many bytes a rented relay passes on for each circle in a day; 0 =
 	// no bound.
-	RelayDaily int64
+	RelayDailyByteLimit int64
 
-	// Underlay replaces the operating system's sockets, for QUIC and for TCP: a
+	// TransportOverrides replaces the operating system's sockets, for QUIC and for TCP: a
 	// simulated internet (package p2ptest).
-	Underlay []libp2p.Option
+	TransportOverrides []libp2p.Option
 }
 
 func (c *Config) validate() error {
@@ -87,14 +87,14 @@ func (c *Config) validate() error {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	if c.Beat == 0 {
-		c.Beat = time.Second
+	if c.HeartbeatInterval == 0 {
+		c.HeartbeatInterval = time.Second
 	}
 	if c.FindRouter == nil {
-		c.FindRouter = portmap.Find
+		c.FindRouter = portmap.Discover
 	}
 	if c.ListenIP.IsLoopback() {
-		c.Loopback = true
+		c.AdvertiseLoopback = true
 	}
 	return nil
 }
@@ -116,100 +116,100 @@ var _ Stream = network.Stream(nil)
 type Access int
 
 const (
-	// Members are the boxes given to SetMembers, and nobody else.
-	Members Access = iota
-	// Anyone includes strangers while the door is open, and the boxes we pair with.
-	Anyone
-	// tenants are the boxes of the circles that a relay serves, all is everybody who
+	// AllowMembers are the boxes given to SetMembers, and nobody else.
+	AllowMembers Access = iota
+	// AllowPairing includes strangers while the door is open, and the boxes we pair with.
+	AllowPairing
+	// allowTenants are the boxes of the circles that a relay serves, all is everybody who
 	// has connected to it.
-	tenants
-	all
-	// Departed are the members and the boxes given to SetDeparted.
-	Departed
-	// Doors are the members and the rented relays that we know: they bring visitors.
-	Doors
+	allowTenants
+	allowAllRelayClients
+	// AllowDeparted are the members and the boxes given to SetDeparted.
+	AllowDeparted
+	// AllowRentedRelays are the members and the rented relays that we know: they bring visitors.
+	AllowRentedRelays
 )
 
 // Host is the one libp2p host of a box. Its methods may be called from any
 // goroutine, before, during and after Run.
 type Host struct {
-	cfg       Config
-	log       *slog.Logger
-	self      ident.BoxID
-	port      uint16
-	h         host.Host
-	ids       identify.IDService
-	relay     *relay.Relay
-	guests    *guests
-	strangers strangers
-	callers   callers
-	published *publisher
-	book      *addrbook.Book
+	cfg             Config
+	log             *slog.Logger
+	self            ident.BoxID
+	port            uint16
+	libp2pHost      host.Host
+	identifyService identify.IDService
+	relayService    *relay.Relay
+	accessPolicy    *accessPolicy
+	rejectionLog    rejectionLogLimiter
+	dialBackLimiter dialBackLimiter
+	addrFilter      *identifyAddrFilter
+	addrBook        *addrbook.Book
 
-	mu       sync.Mutex
-	handlers map[string]handler               // by protocol
-	install  func(handler)                    // nil before Run
-	conns    map[network.Conn]*conn           // watched connections
-	links    map[ident.BoxID]*link            // one per member
-	hints    map[ident.BoxID][]netip.AddrPort // unsigned: from pairing and mDNS
-	relays   map[ident.BoxID]time.Time        // where we hold a reservation, until when
-	seen     map[netip.AddrPort]int           // our public QUIC addresses, as counted connections see them
-	router   portmap.Says
-	mapped   []netip.AddrPort // our port on the outside of the router
-	verdict  verdict
-	punch    *holepunch.Service // nil before we know a public address of ours
-	rung     rung
-	rents    rents
-	changed  chan struct{} // closed at the next change
-	closed   bool
+	mu                sync.Mutex
+	handlers          map[string]streamHandler         // by protocol
+	installHandler    func(streamHandler)              // nil before Run
+	connStates        map[network.Conn]*connState      // watched connections
+	links             map[ident.BoxID]*memberLink      // one per member
+	addrHints         map[ident.BoxID][]netip.AddrPort // unsigned: from pairing and mDNS
+	relayReservations map[ident.BoxID]time.Time        // where we hold a reservation, until when
+	observedAddrs     map[netip.AddrPort]int           // our public QUIC addresses, as counted connections see them
+	portMapStatus     portmap.Status
+	mappedAddrs       []netip.AddrPort // our port on the outside of the router
+	lastDialBack      dialBackOutcome
+	holePunchService  *holepunch.Service // nil before we know a public address of ours
+	dhtFallback       dhtFallback
+	rentedRelays      rentedRelayState
+	changed           chan struct{} // closed at the next change
+	closed            bool
 
-	measured time.Time // see Measure
+	heartbeatsForcedAt time.Time // see Measure
 
-	reconcile chan struct{} // capacity 1: the members changed
-	republish chan struct{} // capacity 1: our own addresses may have changed
-	outside   chan struct{} // capacity 1: whether we are reached from outside may have changed
+	membersChanged     chan struct{} // capacity 1: the members changed
+	republishSignal    chan struct{} // capacity 1: our own addresses may have changed
+	reachabilitySignal chan struct{} // capacity 1: whether we are reached from outside may have changed
 }
 
-type handler struct {
+type streamHandler struct {
 	protocol string
-	who      Access
+	access   Access
 	fn       func(context.Context, ident.BoxID, Stream)
 }
 
-// New listens and is then ready to Run. A taken port gives ErrPortTaken.
+// New listens and is then ready to Run. A taken port gives ErrPortInUse.
 func New(cfg Config) (*Host, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
 	h := &Host{
 		cfg: cfg, log: cfg.Logger, self: cfg.Key.BoxID(),
-		handlers: map[string]handler{},
-		conns:    map[network.Conn]*conn{},
-		links:    map[ident.BoxID]*link{},
-		hints:    map[ident.BoxID][]netip.AddrPort{},
-		relays:   map[ident.BoxID]time.Time{},
-		seen:     map[netip.AddrPort]int{},
-		changed:  make(chan struct{}),
+		handlers:          map[string]streamHandler{},
+		connStates:        map[network.Conn]*connState{},
+		links:             map[ident.BoxID]*memberLink{},
+		addrHints:         map[ident.BoxID][]netip.AddrPort{},
+		relayReservations: map[ident.BoxID]time.Time{},
+		observedAddrs:     map[netip.AddrPort]int{},
+		changed:           make(chan struct{}),
 
-		reconcile: make(chan struct{}, 1),
-		republish: make(chan struct{}, 1),
-		outside:   make(chan struct{}, 1),
+		membersChanged:     make(chan struct{}, 1),
+		republishSignal:    make(chan struct{}, 1),
+		reachabilitySignal: make(chan struct{}, 1),
 	}
-	h.guests, h.rung = newGuests(h.self), newRung(cfg.Strangers)
-	h.rents = rents{held: map[addrbook.Rented]time.Time{}, next: map[addrbook.Rented]time.Time{}, told: map[addrbook.Rented]string{}, news: make(chan struct{}, 1)}
-	if cfg.RelayFor != nil {
-		h.guests.rent = relayauth.New(cfg.RelayFor, cfg.RelayDaily)
+	h.accessPolicy, h.dhtFallback = newAccessPolicy(h.self), newDHTFallback(cfg.DHTFallback)
+	h.rentedRelays = rentedRelayState{reservedUntil: map[addrbook.RentedRelay]time.Time{}, nextAttempt: map[addrbook.RentedRelay]time.Time{}, sentHostnames: map[addrbook.RentedRelay]string{}, wake: make(chan struct{}, 1)}
+	if cfg.RelayForCircles != nil {
+		h.accessPolicy.tenants = relayauth.New(cfg.RelayForCircles, cfg.RelayDailyByteLimit)
 	}
 	var err error
-	if h.book, err = addrbook.Open(cfg.Dir, cfg.Key, cfg.Logger); err != nil {
+	if h.addrBook, err = addrbook.Open(cfg.Dir, cfg.Key, cfg.Logger); err != nil {
 		return nil, err
 	}
-	h.guests.doors, h.guests.turnedAway = h.doorOf, func(b ident.BoxID) { h.turnAway(b, "a connection") }
+	h.accessPolicy.memberWindowOpen, h.accessPolicy.onRejected = h.hasOpenPairingWindow, func(b ident.BoxID) { h.logRejection(b, "a connection") }
 	if err := h.listen(); err != nil {
 		return nil, err
 	}
-	if err := h.addServices(); err != nil {
-		h.h.Close()
+	if err := h.startServices(); err != nil {
+		h.libp2pHost.Close()
 		return nil, err
 	}
 	return h, nil
@@ -227,21 +227,21 @@ func (h *Host) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
-	h.serve(ctx, &wg)
-	h.watch(ctx, &wg)
-	wg.Go(func() { h.supervise(ctx, &wg) })
-	wg.Go(func() { h.keepRecord(ctx) })
-	wg.Go(func() { h.watchOutside(ctx) })
-	wg.Go(func() { h.climb(ctx) })
-	wg.Go(func() { h.keepRented(ctx) })
-	if h.cfg.RelayFor != nil {
-		wg.Go(func() { h.turnOut(ctx) })
+	h.installHandlers(ctx, &wg)
+	h.watchConnections(ctx, &wg)
+	wg.Go(func() { h.superviseLinks(ctx, &wg) })
+	wg.Go(func() { h.runRecordPublisher(ctx) })
+	wg.Go(func() { h.runReachabilityChecks(ctx) })
+	wg.Go(func() { h.runDHTFallback(ctx) })
+	wg.Go(func() { h.runRentedRelayLoop(ctx) })
+	if h.cfg.RelayForCircles != nil {
+		wg.Go(func() { h.enforceRelayLimits(ctx) })
 	}
 	if h.cfg.PortMap {
-		wg.Go(func() { h.mapPorts(ctx) })
+		wg.Go(func() { h.runPortMapper(ctx) })
 	}
 	if h.cfg.MDNS {
-		wg.Go(func() { h.discover(ctx) })
+		wg.Go(func() { h.runMDNSDiscovery(ctx) })
 	}
 	<-ctx.Done()
 	err := h.Close()
@@ -258,11 +258,11 @@ func (h *Host) Close() error {
 	if closed {
 		return nil
 	}
-	if p := h.puncher(); p != nil {
+	if p := h.holePuncher(); p != nil {
 		p.Close()
 	}
-	h.relay.Close()
-	if err := h.h.Close(); err != nil {
+	h.relayService.Close()
+	if err := h.libp2pHost.Close(); err != nil {
 		return fmt.Errorf("close p2p host: %w", err)
 	}
 	return nil
@@ -270,36 +270,36 @@ func (h *Host) Close() error {
 
 // Handle serves the streams that other boxes open with the protocol. fn runs in
 // its own goroutine; when it returns the stream is closed. ctx ends with Run.
-func (h *Host) Handle(protocol string, who Access, fn func(ctx context.Context, from ident.BoxID, s Stream)) {
-	hd := handler{protocol, who, fn}
+func (h *Host) Handle(protocol string, access Access, fn func(ctx context.Context, from ident.BoxID, s Stream)) {
+	hd := streamHandler{protocol, access, fn}
 	h.mu.Lock()
 	h.handlers[protocol] = hd
-	install := h.install
+	install := h.installHandler
 	h.mu.Unlock()
 	if install != nil {
 		install(hd)
 	}
 }
 
-// serve installs the handlers: those known now and those that follow.
-func (h *Host) serve(ctx context.Context, wg *sync.WaitGroup) {
-	h.Handle(beatProtocol, Members, h.answerBeats)
-	h.Handle(bookProtocol, Members, h.receiveBook)
-	h.Handle(callProtocol, Members, h.answerCall)
-	if h.cfg.RelayFor != nil {
-		h.Handle(beatProtocol, tenants, h.answerBeats)
-		h.Handle(chainProtocol, all, h.readChain)
-		h.Handle(namesProtocol, tenants, h.readNames)
+// installHandlers installs the handlers: those known now and those that follow.
+func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
+	h.Handle(heartbeatProtocol, AllowMembers, h.handleHeartbeats)
+	h.Handle(addrBookProtocol, AllowMembers, h.handleRecords)
+	h.Handle(dialBackProtocol, AllowMembers, h.handleDialBack)
+	if h.cfg.RelayForCircles != nil {
+		h.Handle(heartbeatProtocol, allowTenants, h.handleHeartbeats)
+		h.Handle(rosterChainProtocol, allowAllRelayClients, h.handleRosterChain)
+		h.Handle(hostnamesProtocol, allowTenants, h.handleHostnames)
 	}
-	install := func(hd handler) {
-		h.h.SetStreamHandler(protocol.ID(hd.protocol), func(s network.Stream) {
-			from := boxID(s.Conn().RemotePeer())
-			if !h.guests.mayOpen(from, hd.who) {
-				h.turnAway(from, hd.protocol)
+	install := func(hd streamHandler) {
+		h.libp2pHost.SetStreamHandler(protocol.ID(hd.protocol), func(s network.Stream) {
+			from := toBoxID(s.Conn().RemotePeer())
+			if !h.accessPolicy.canOpenStream(from, hd.access) {
+				h.logRejection(from, hd.protocol)
 				s.Reset()
 				return
 			}
-			if !h.enter(wg) {
+			if !h.trackHandler(wg) {
 				s.Reset()
 				return
 			}
@@ -309,21 +309,21 @@ func (h *Host) serve(ctx context.Context, wg *sync.WaitGroup) {
 		})
 	}
 	h.mu.Lock()
-	h.install = install
-	now := make([]handler, 0, len(h.handlers))
+	h.installHandler = install
+	registered := make([]streamHandler, 0, len(h.handlers))
 	for _, hd := range h.handlers {
-		now = append(now, hd)
+		registered = append(registered, hd)
 	}
 	h.mu.Unlock()
-	for _, hd := range now {
+	for _, hd := range registered {
 		install(hd)
 	}
-	h.guests.serving.Store(true)
+	h.accessPolicy.handlersReady.Store(true)
 }
 
-// enter counts a goroutine that libp2p made, so that Run waits for it too. It
+// trackHandler counts a goroutine that libp2p made, so that Run waits for it too. It
 // reports false once the host is closed.
-func (h *Host) enter(wg *sync.WaitGroup) bool {
+func (h *Host) trackHandler(wg *sync.WaitGroup) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.closed {
@@ -335,28 +335,28 @@ func (h *Host) enter(wg *sync.WaitGroup) bool {
 // Open opens a stream to a connected box. It never waits for a link: without one
 // it returns ErrNoLink at once.
 func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, error) {
-	if !h.guests.known(to) && !h.guests.hasLeft(to) && !h.guests.rent.Tenant(to) {
+	if !h.accessPolicy.isMemberOrPartner(to) && !h.accessPolicy.isDeparted(to) && !h.accessPolicy.tenants.IsTenant(to) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNotMember)
 	}
 	p, err := peer.Decode(string(to))
 	if err != nil {
-		return nil, ident.ErrBadBoxID
+		return nil, ident.ErrInvalidBoxID
 	}
 	// A stranger's relay is for pairing and punching, never for a link.
-	if state, _ := h.stateOf(p); state == None && (h.guests.member(to) || h.h.Network().Connectedness(p) == network.NotConnected) {
+	if state, _ := h.connectionsTo(p); state == LinkDown && (h.accessPolicy.isMember(to) || h.libp2pHost.Network().Connectedness(p) == network.NotConnected) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNoLink)
 	}
-	tenant := h.guests.rent.Tenant(to)
-	if tenant && h.guests.rent.Spent(to, time.Now()) {
-		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), errSpent)
+	tenant := h.accessPolicy.tenants.IsTenant(to)
+	if tenant && h.accessPolicy.tenants.IsOverQuota(to, time.Now()) {
+		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), errDailyQuotaExceeded)
 	}
 	ctx = network.WithNoDial(network.WithAllowLimitedConn(ctx, proto), proto)
-	s, err := h.h.NewStream(ctx, p, protocol.ID(proto))
+	s, err := h.libp2pHost.NewStream(ctx, p, protocol.ID(proto))
 	if err != nil {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), err)
 	}
 	if tenant {
-		return metered{s, h.guests.rent, to}, nil
+		return meteredStream{s, h.accessPolicy.tenants, to}, nil
 	}
 	return s, nil
 }
@@ -368,19 +368,19 @@ func (h *Host) Changed() <-chan struct{} {
 	return h.changed
 }
 
-func (h *Host) change() {
+func (h *Host) notifyChanged() {
 	h.mu.Lock()
 	close(h.changed)
 	h.changed = make(chan struct{})
 	h.mu.Unlock()
 }
 
-// poke puts a token into a channel of capacity 1, if none is there.
-func poke(c chan struct{}) {
+// trySignal puts a token into a channel of capacity 1, if none is there.
+func trySignal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
 	}
 }
 
-func boxID(p peer.ID) ident.BoxID { return ident.BoxID(p.String()) }
+func toBoxID(p peer.ID) ident.BoxID { return ident.BoxID(p.String()) }

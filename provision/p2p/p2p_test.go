@@ -14,12 +14,12 @@ import (
 	"redhen/provision/ident"
 )
 
-// patience is for what takes a moment on a machine that has nothing else to do.
-const patience = 2 * time.Minute
+// testTimeout is for what takes a moment on a machine that has nothing else to do.
+const testTimeout = 2 * time.Minute
 
-var loopback = netip.MustParseAddr("127.0.0.1")
+var loopbackIP = netip.MustParseAddr("127.0.0.1")
 
-func newKey(t testing.TB) ident.Key {
+func newTestKey(t testing.TB) ident.Key {
 	t.Helper()
 	k, err := ident.NewKey(nil)
 	if err != nil {
@@ -28,13 +28,13 @@ func newKey(t testing.TB) ident.Key {
 	return k
 }
 
-// testHost is a host on real loopback sockets.
-func testHost(t testing.TB, cfg Config) *Host {
+// newTestHost is a host on real loopback sockets.
+func newTestHost(t testing.TB, cfg Config) *Host {
 	t.Helper()
 	if cfg.Key.IsZero() {
-		cfg.Key = newKey(t)
+		cfg.Key = newTestKey(t)
 	}
-	cfg.ListenIP = loopback
+	cfg.ListenIP = loopbackIP
 	if testing.Verbose() {
 		cfg.Logger = slog.New(slog.NewTextHandler(t.Output(), nil))
 	}
@@ -46,9 +46,9 @@ func testHost(t testing.TB, cfg Config) *Host {
 	return h
 }
 
-// run runs the host until the returned function is called or the test ends. It serves
+// startHost runs the host until the returned function is called or the test ends. It serves
 // when run returns: nobody is let in before.
-func run(t testing.TB, h *Host) (stop func()) {
+func startHost(t testing.TB, h *Host) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -65,15 +65,15 @@ func run(t testing.TB, h *Host) (stop func()) {
 		}
 	}
 	t.Cleanup(stop)
-	for begun := time.Now(); !h.guests.serving.Load(); time.Sleep(time.Millisecond) { // real sockets
-		if time.Since(begun) > patience {
+	for begun := time.Now(); !h.accessPolicy.handlersReady.Load(); time.Sleep(time.Millisecond) { // real sockets
+		if time.Since(begun) > testTimeout {
 			t.Fatal("it does not serve")
 		}
 	}
 	return stop
 }
 
-func members(hosts ...*Host) []Member {
+func membersOf(hosts ...*Host) []Member {
 	var out []Member
 	for _, h := range hosts {
 		out = append(out, Member{Box: h.Self()})
@@ -81,23 +81,23 @@ func members(hosts ...*Host) []Member {
 	return out
 }
 
-// circle makes the hosts members of one circle that know each other's addresses.
-func circle(t testing.TB, hosts ...*Host) {
+// formCircle makes the hosts members of one circle that know each other's addresses.
+func formCircle(t testing.TB, hosts ...*Host) {
 	t.Helper()
 	for _, h := range hosts {
 		for _, other := range hosts {
-			h.Learn(other.Self(), other.Addrs()...)
+			h.AddAddrHints(other.Self(), other.Addrs()...)
 		}
-		if err := h.SetMembers(members(hosts...)); err != nil {
+		if err := h.SetMembers(membersOf(hosts...)); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// wait waits until a change of h makes cond true.
-func wait(t testing.TB, h *Host, what string, cond func() bool) {
+// waitFor waits until a change of h makes cond true.
+func waitFor(t testing.TB, h *Host, what string, cond func() bool) {
 	t.Helper()
-	late := time.After(patience)
+	timeout := time.After(testTimeout)
 	for {
 		changed := h.Changed()
 		if cond() {
@@ -105,37 +105,37 @@ func wait(t testing.TB, h *Host, what string, cond func() bool) {
 		}
 		select {
 		case <-changed:
-		case <-late:
+		case <-timeout:
 			t.Fatalf("never: %s; links %+v", what, h.Links())
 		}
 	}
 }
 
-func (h *Host) state(box ident.BoxID) State {
+func (h *Host) linkStateTo(box ident.BoxID) LinkState {
 	for _, l := range h.Links() {
 		if l.Box == box {
 			return l.State
 		}
 	}
-	return None
+	return LinkDown
 }
 
-func waitDirect(t testing.TB, h, to *Host) {
+func waitForDirectLink(t testing.TB, h, to *Host) {
 	t.Helper()
-	wait(t, h, "direct link", func() bool { return h.state(to.Self()) == Direct })
+	waitFor(t, h, "direct link", func() bool { return h.linkStateTo(to.Self()) == LinkDirect })
 }
 
 func echoHandler(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(s, s); s.CloseWrite() }
 
-// ask sends text on a new stream and returns what comes back.
-func ask(t testing.TB, h *Host, to ident.BoxID, proto, text string) (string, error) {
+// sendAndReceive sends text on a new stream and returns what comes back.
+func sendAndReceive(t testing.TB, h *Host, to ident.BoxID, proto, text string) (string, error) {
 	t.Helper()
 	s, err := h.Open(t.Context(), to, proto)
 	if err != nil {
 		return "", err
 	}
 	defer s.Close()
-	s.SetDeadline(time.Now().Add(patience))
+	s.SetDeadline(time.Now().Add(testTimeout))
 	if _, err := io.WriteString(s, text); err != nil {
 		return "", err
 	}
@@ -146,31 +146,31 @@ func ask(t testing.TB, h *Host, to ident.BoxID, proto, text string) (string, err
 	return string(b), err
 }
 
-func TestMembersTalk(t *testing.T) {
-	a, b := testHost(t, Config{}), testHost(t, Config{})
+func TestHost_MembersExchangeData(t *testing.T) {
+	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
 	from := make(chan ident.BoxID, 1)
-	b.Handle("/test/echo/1", Members, func(ctx context.Context, who ident.BoxID, s Stream) {
+	b.Handle("/test/echo/1", AllowMembers, func(ctx context.Context, who ident.BoxID, s Stream) {
 		from <- who
 		echoHandler(ctx, who, s)
 	})
-	circle(t, a, b)
-	run(t, a)
-	run(t, b)
-	waitDirect(t, a, b)
-	got, err := ask(t, a, b.Self(), "/test/echo/1", "cluck")
+	formCircle(t, a, b)
+	startHost(t, a)
+	startHost(t, b)
+	waitForDirectLink(t, a, b)
+	got, err := sendAndReceive(t, a, b.Self(), "/test/echo/1", "cluck")
 	if err != nil || got != "cluck" {
 		t.Errorf("got %q, %v", got, err)
 	}
 	if who := <-from; who != a.Self() {
 		t.Errorf("the handler saw %s, want %s", who, a.Self())
 	}
-	wait(t, a, "measured beat", func() bool { return a.Links()[0].RTT > 0 })
+	waitFor(t, a, "measured beat", func() bool { return a.Links()[0].RTT > 0 })
 }
 
-func TestATakenPortIsAClearError(t *testing.T) {
-	a := testHost(t, Config{})
-	_, err := New(Config{Key: newKey(t), ListenIP: loopback, Port: a.Port()})
-	if !errors.Is(err, ErrPortTaken) || !strings.Contains(err.Error(), "127.0.0.1") {
+func TestNew_ReportsPortInUse(t *testing.T) {
+	a := newTestHost(t, Config{})
+	_, err := New(Config{Key: newTestKey(t), ListenIP: loopbackIP, Port: a.Port()})
+	if !errors.Is(err, ErrPortInUse) || !strings.Contains(err.Error(), "127.0.0.1") {
 		t.Errorf("both ports taken: got %v", err)
 	}
 	u, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -178,30 +178,30 @@ func TestATakenPortIsAClearError(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer u.Close()
-	_, err = New(Config{Key: newKey(t), ListenIP: loopback, Port: u.LocalAddr().(*net.UDPAddr).Port})
-	if !errors.Is(err, ErrPortTaken) || !strings.Contains(err.Error(), "UDP") {
+	_, err = New(Config{Key: newTestKey(t), ListenIP: loopbackIP, Port: u.LocalAddr().(*net.UDPAddr).Port})
+	if !errors.Is(err, ErrPortInUse) || !strings.Contains(err.Error(), "UDP") {
 		t.Errorf("UDP port taken: got %v", err)
 	}
 }
 
-func TestAStrangerIsRefusedOnEveryProtocol(t *testing.T) {
-	a, b, stranger := testHost(t, Config{}), testHost(t, Config{}), testHost(t, Config{})
+func TestHost_RejectsUnknownPeerOnAllProtocols(t *testing.T) {
+	a, b, stranger := newTestHost(t, Config{}), newTestHost(t, Config{}), newTestHost(t, Config{})
 	for _, h := range []*Host{a, b} {
-		h.Handle("/test/members/1", Members, echoHandler)
-		h.Handle("/test/anyone/1", Anyone, echoHandler)
+		h.Handle("/test/members/1", AllowMembers, echoHandler)
+		h.Handle("/test/anyone/1", AllowPairing, echoHandler)
 	}
-	circle(t, a, b)
+	formCircle(t, a, b)
 	// The stranger believes to be a member; the others do not.
-	stranger.Learn(a.Self(), a.Addrs()...)
-	stranger.SetMembers(members(a, b, stranger))
+	stranger.AddAddrHints(a.Self(), a.Addrs()...)
+	stranger.SetMembers(membersOf(a, b, stranger))
 	for _, h := range []*Host{a, b, stranger} {
-		run(t, h)
+		startHost(t, h)
 	}
-	waitDirect(t, a, b)
-	to := Target{Box: a.Self(), Addrs: a.Addrs()}
-	if err := stranger.Connect(t.Context(), to); err == nil {
-		for _, p := range stranger.protocols(a.Self()) {
-			if got, err := ask(t, stranger, a.Self(), p, "let me in"); err == nil {
+	waitForDirectLink(t, a, b)
+	to := PairingTarget{Box: a.Self(), Addrs: a.Addrs()}
+	if err := stranger.ConnectPartner(t.Context(), to); err == nil {
+		for _, p := range stranger.candidateProtocols(a.Self()) {
+			if got, err := sendAndReceive(t, stranger, a.Self(), p, "let me in"); err == nil {
 				t.Errorf("%s: answered %q", p, got)
 			}
 		}
@@ -211,65 +211,65 @@ func TestAStrangerIsRefusedOnEveryProtocol(t *testing.T) {
 	}
 }
 
-// protocols are all that a box might serve, ours and libp2p's.
-func (h *Host) protocols(ident.BoxID) []string {
-	return []string{"/test/members/1", "/test/anyone/1", beatProtocol, bookProtocol,
+// candidateProtocols are all that a box might serve, ours and libp2p's.
+func (h *Host) candidateProtocols(ident.BoxID) []string {
+	return []string{"/test/members/1", "/test/anyone/1", heartbeatProtocol, addrBookProtocol,
 		"/ipfs/id/1.0.0", "/ipfs/ping/1.0.0", "/libp2p/circuit/relay/0.2.0/hop", "/libp2p/dcutr"}
 }
 
-func TestTheDoorLetsStrangersInForAnyoneOnly(t *testing.T) {
-	a, stranger := testHost(t, Config{}), testHost(t, Config{})
-	a.Handle("/test/members/1", Members, echoHandler)
-	a.Handle("/test/anyone/1", Anyone, echoHandler)
-	run(t, a)
-	run(t, stranger)
-	to := Target{Box: a.Self(), Addrs: a.Addrs()}
-	if err := stranger.Connect(t.Context(), to); err == nil {
+func TestPairingWindow_AllowsOnlyPairingProtocols(t *testing.T) {
+	a, stranger := newTestHost(t, Config{}), newTestHost(t, Config{})
+	a.Handle("/test/members/1", AllowMembers, echoHandler)
+	a.Handle("/test/anyone/1", AllowPairing, echoHandler)
+	startHost(t, a)
+	startHost(t, stranger)
+	to := PairingTarget{Box: a.Self(), Addrs: a.Addrs()}
+	if err := stranger.ConnectPartner(t.Context(), to); err == nil {
 		t.Error("connected while the door was shut")
 	}
-	a.OpenDoor(time.Now().Add(time.Hour))
+	a.OpenPairingWindow(time.Now().Add(time.Hour))
 	for begun := time.Now(); ; { // on a slow machine the greeting takes longer than it may
-		err := stranger.Connect(t.Context(), to)
+		err := stranger.ConnectPartner(t.Context(), to)
 		if err == nil {
 			break
 		}
-		if time.Since(begun) > patience {
+		if time.Since(begun) > testTimeout {
 			t.Fatal(err)
 		}
 	}
-	if got, err := ask(t, stranger, a.Self(), "/test/anyone/1", "hello"); err != nil || got != "hello" {
+	if got, err := sendAndReceive(t, stranger, a.Self(), "/test/anyone/1", "hello"); err != nil || got != "hello" {
 		t.Errorf("anyone's protocol: got %q, %v", got, err)
 	}
-	if got, err := ask(t, stranger, a.Self(), "/test/members/1", "hello"); err == nil {
+	if got, err := sendAndReceive(t, stranger, a.Self(), "/test/members/1", "hello"); err == nil {
 		t.Errorf("members' protocol: answered %q", got)
 	}
-	a.CloseDoor()
-	if got, err := ask(t, stranger, a.Self(), "/test/anyone/1", "hello"); err == nil {
+	a.ClosePairingWindow()
+	if got, err := sendAndReceive(t, stranger, a.Self(), "/test/anyone/1", "hello"); err == nil {
 		t.Errorf("after the door was shut: answered %q", got)
 	}
 }
 
 // A box that left may come home by the one protocol that is for it, and by no other.
-func TestADepartedBoxMayOnlyComeHome(t *testing.T) {
-	a, b := testHost(t, Config{}), testHost(t, Config{})
-	circle(t, a, b)
-	const home, files, pairing = "/test/home", "/test/files", "/test/pairing"
-	a.Handle(home, Departed, echoHandler)
-	a.Handle(files, Members, echoHandler)
-	a.Handle(pairing, Anyone, echoHandler)
-	run(t, a)
-	run(t, b)
-	waitDirect(t, b, a)
-	if err := errors.Join(a.SetDeparted([]ident.BoxID{b.Self()}), a.SetMembers(members(a))); err != nil {
+func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
+	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
+	formCircle(t, a, b)
+	const rejoinProtocol, filesProtocol, pairingProtocol = "/test/home", "/test/files", "/test/pairing"
+	a.Handle(rejoinProtocol, AllowDeparted, echoHandler)
+	a.Handle(filesProtocol, AllowMembers, echoHandler)
+	a.Handle(pairingProtocol, AllowPairing, echoHandler)
+	startHost(t, a)
+	startHost(t, b)
+	waitForDirectLink(t, b, a)
+	if err := errors.Join(a.SetDeparted([]ident.BoxID{b.Self()}), a.SetMembers(membersOf(a))); err != nil {
 		t.Fatal(err)
 	}
 	try := func(protocol string) error {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 		defer cancel()
 		for { // b takes a for a member and dials again when it is left
 			s, err := b.Open(ctx, a.Self(), protocol)
 			if errors.Is(err, ErrNoLink) {
-				wait(t, b, "a link", func() bool { return b.state(a.Self()) == Direct })
+				waitFor(t, b, "a link", func() bool { return b.linkStateTo(a.Self()) == LinkDirect })
 				continue
 			}
 			if err != nil {
@@ -284,10 +284,10 @@ func TestADepartedBoxMayOnlyComeHome(t *testing.T) {
 			return err
 		}
 	}
-	if err := try(home); err != nil {
+	if err := try(rejoinProtocol); err != nil {
 		t.Errorf("home: %v", err)
 	}
-	for _, protocol := range []string{files, pairing} {
+	for _, protocol := range []string{filesProtocol, pairingProtocol} {
 		if try(protocol) == nil {
 			t.Errorf("%s is open to a box that left", protocol)
 		}
@@ -295,20 +295,20 @@ func TestADepartedBoxMayOnlyComeHome(t *testing.T) {
 	if err := a.SetDeparted(nil); err != nil { // stolen, it turned out
 		t.Fatal(err)
 	}
-	wait(t, b, "no link any more", func() bool { return b.state(a.Self()) != Direct })
+	waitFor(t, b, "no link any more", func() bool { return b.linkStateTo(a.Self()) != LinkDirect })
 	if err := a.SetDeparted(make([]ident.BoxID, MaxDeparted+1)); err == nil {
 		t.Error("any number may have left")
 	}
 }
 
-func TestARemovedMemberIsDisconnected(t *testing.T) {
-	a, b := testHost(t, Config{}), testHost(t, Config{})
-	circle(t, a, b)
-	run(t, a)
-	run(t, b)
-	waitDirect(t, a, b)
-	a.SetMembers(members(a))
-	wait(t, b, "link lost", func() bool { return b.state(a.Self()) == None })
+func TestSetMembers_DisconnectsRemovedMember(t *testing.T) {
+	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
+	formCircle(t, a, b)
+	startHost(t, a)
+	startHost(t, b)
+	waitForDirectLink(t, a, b)
+	a.SetMembers(membersOf(a))
+	waitFor(t, b, "link lost", func() bool { return b.linkStateTo(a.Self()) == LinkDown })
 	if _, err := a.Open(t.Context(), b.Self(), "/x"); !errors.Is(err, ErrNotMember) {
 		t.Errorf("got %v, want ErrNotMember", err)
 	}
@@ -319,40 +319,40 @@ func TestARemovedMemberIsDisconnected(t *testing.T) {
 
 // The address book is what lets boxes find each other again that both moved to new ports
 // but one after the other.
-func TestARestartedBoxOnANewPortComesBack(t *testing.T) {
+func TestHost_ReconnectsAfterRestartOnNewPort(t *testing.T) {
 	dirs := []string{t.TempDir(), t.TempDir()}
-	a, b := testHost(t, Config{Dir: dirs[0]}), testHost(t, Config{Dir: dirs[1]})
-	circle(t, a, b)
-	stopA := run(t, a)
-	run(t, b)
-	waitDirect(t, a, b)
-	wait(t, a, "record of b", func() bool { return len(a.book.Addrs(b.Self())) > 0 })
+	a, b := newTestHost(t, Config{Dir: dirs[0]}), newTestHost(t, Config{Dir: dirs[1]})
+	formCircle(t, a, b)
+	stopA := startHost(t, a)
+	startHost(t, b)
+	waitForDirectLink(t, a, b)
+	waitFor(t, a, "record of b", func() bool { return len(a.addrBook.Addrs(b.Self())) > 0 })
 	stopA()
-	wait(t, b, "link lost", func() bool { return b.state(a.Self()) == None })
+	waitFor(t, b, "link lost", func() bool { return b.linkStateTo(a.Self()) == LinkDown })
 
-	again := testHost(t, Config{Key: a.cfg.Key, Dir: dirs[0]})
-	again.SetMembers(members(a, b)) // no hints: the book knows
-	run(t, again)
-	waitDirect(t, again, b)
-	wait(t, b, "new record of a", func() bool {
-		got := b.book.Addrs(a.Self())
-		return len(got) == 1 && int(got[0].Port()) == again.Port()
+	restarted := newTestHost(t, Config{Key: a.cfg.Key, Dir: dirs[0]})
+	restarted.SetMembers(membersOf(a, b)) // no hints: the book knows
+	startHost(t, restarted)
+	waitForDirectLink(t, restarted, b)
+	waitFor(t, b, "new record of a", func() bool {
+		got := b.addrBook.Addrs(a.Self())
+		return len(got) == 1 && int(got[0].Port()) == restarted.Port()
 	})
 }
 
-func TestOpenWithoutALinkFailsAtOnce(t *testing.T) {
-	a, b := testHost(t, Config{}), testHost(t, Config{})
-	a.SetMembers(members(a, b))
-	run(t, a)
+func TestOpen_FailsImmediatelyWithoutLink(t *testing.T) {
+	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
+	a.SetMembers(membersOf(a, b))
+	startHost(t, a)
 	if _, err := a.Open(t.Context(), b.Self(), "/x"); !errors.Is(err, ErrNoLink) {
 		t.Errorf("got %v, want ErrNoLink", err)
 	}
 }
 
-func TestConfigIsChecked(t *testing.T) {
+func TestNew_RejectsInvalidConfig(t *testing.T) {
 	for name, cfg := range map[string]Config{
 		"no key":   {},
-		"bad port": {Key: newKey(t), Port: 70000},
+		"bad port": {Key: newTestKey(t), Port: 70000},
 	} {
 		if h, err := New(cfg); err == nil {
 			h.Close()

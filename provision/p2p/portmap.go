@@ -7,20 +7,20 @@ import (
 	"redhen/provision/p2p/portmap"
 )
 
-// mapPorts asks the router to pass our port through, until ctx ends.
-func (h *Host) mapPorts(ctx context.Context) {
-	portmap.Keeper{Find: h.cfg.FindRouter, Port: h.Port(), More: h.cfg.MapTCP, WantsMore: h.cfg.MapTCPNow, Said: h.routerSaid, Log: h.log}.Run(ctx)
+// runPortMapper asks the router to pass our port through, until ctx ends.
+func (h *Host) runPortMapper(ctx context.Context) {
+	portmap.Manager{FindRouter: h.cfg.FindRouter, Port: h.Port(), ExtraTCPPorts: h.cfg.ExtraTCPPorts, WantsExtraPorts: h.cfg.WantsExtraTCPPorts, OnStatus: h.updatePortMapStatus, Log: h.log}.Run(ctx)
 }
 
-// routerSaid takes in what the router says now.
-func (h *Host) routerSaid(says portmap.Says, mapped []netip.AddrPort) {
+// updatePortMapStatus takes in what the router says now.
+func (h *Host) updatePortMapStatus(status portmap.Status, mapped []netip.AddrPort) {
 	h.mu.Lock()
-	was := h.router
-	h.router, h.mapped = says, mapped
+	previous := h.portMapStatus
+	h.portMapStatus, h.mappedAddrs = status, mapped
 	h.mu.Unlock()
-	if was != says {
-		h.log.Info("router", "says", says.String(), "outside", mapped)
-		poke(h.outside)
+	if previous != status {
+		h.log.Info("router", "says", status.String(), "outside", mapped)
+		trySignal(h.reachabilitySignal)
 	}
-	poke(h.republish)
+	trySignal(h.republishSignal)
 }

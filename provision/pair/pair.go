@@ -42,15 +42,15 @@ import (
 const Protocol = "/redhen/pair/1"
 
 const (
-	version       = 2
-	maxHello      = 256
-	maxChallenge  = 1 << 10
-	maxApply      = 80 << 10
-	maxOpaque     = 32 << 10 // Application.Account and Extra, each
-	maxWelcome    = 1 << 20  // a frame of the welcome
-	welcomeFrame  = 256 << 10
-	maxWelcomeBox = 2 * p2p.MaxMembers // boxes in Welcome.Addrs
-	maxBoxAddrs   = 16
+	protocolVersion        = 2
+	maxHelloSize           = 256
+	maxChallengeSize       = 1 << 10
+	maxApplicationSize     = 80 << 10
+	maxOpaqueFieldSize     = 32 << 10 // Application.Account and Extra, each
+	maxWelcomeFrameSize    = 1 << 20  // a frame of the welcome
+	targetWelcomeFrameSize = 256 << 10
+	maxWelcomeBoxes        = 2 * p2p.MaxMembers // boxes in Welcome.Addrs
+	maxAddrsPerBox         = 16
 )
 
 // Application is what a joiner says about itself.
@@ -71,11 +71,11 @@ type Application struct {
 }
 
 func (a Application) validate() error {
-	if len(a.Account) > maxOpaque || len(a.Extra) > maxOpaque {
+	if len(a.Account) > maxOpaqueFieldSize || len(a.Extra) > maxOpaqueFieldSize {
 		return fmt.Errorf("application: %w", wire.ErrTooLarge)
 	}
 	if a.KeeperName != "" {
-		return roster.CheckName(a.KeeperName)
+		return roster.ValidateName(a.KeeperName)
 	}
 	return nil
 }
@@ -85,68 +85,68 @@ type Welcome struct {
 	Circle     ident.CircleID
 	CircleName string
 	Roster     []roster.Change // the whole chain; Join has verified it
-	Replica    ident.ReplicaID // of the circle shard, for the new box
+	ReplicaID  ident.ReplicaID // of the circle shard, for the new box
 	Addrs      map[ident.BoxID][]netip.AddrPort
 	Extra      []byte // opaque here, at most 1 MiB less the addresses
 }
 
-type hello struct {
-	Version int      `cbor:"1,keyasint"`
-	Ticket  string   `cbor:"2,keyasint"`
-	Nonce   [16]byte `cbor:"3,keyasint"`
+type helloMessage struct {
+	Version  int      `cbor:"1,keyasint"`
+	TicketID string   `cbor:"2,keyasint"`
+	Nonce    [16]byte `cbor:"3,keyasint"`
 }
 
-type challenge struct {
-	Nonce  [16]byte       `cbor:"1,keyasint"`
-	Proof  []byte         `cbor:"2,keyasint"`
-	Circle ident.CircleID `cbor:"3,keyasint"`
-	Name   string         `cbor:"4,keyasint"` // of the circle
-	Box    string         `cbor:"5,keyasint"` // name of the inviter's box
-	Rev    uint64         `cbor:"6,keyasint,omitempty"`
+type challengeMessage struct {
+	Nonce       [16]byte       `cbor:"1,keyasint"`
+	Proof       []byte         `cbor:"2,keyasint"`
+	Circle      ident.CircleID `cbor:"3,keyasint"`
+	CircleName  string         `cbor:"4,keyasint"` // of the circle
+	InviterName string         `cbor:"5,keyasint"` // name of the inviter's box
+	JoinerRev   uint64         `cbor:"6,keyasint,omitempty"`
 
 	Keeper    ident.AccountID   `cbor:"7,keyasint,omitempty"` // of the inviter's box; only for a gift
 	KeeperKey ed25519.PublicKey `cbor:"8,keyasint,omitempty"`
 }
 
-type application struct {
-	Proof  []byte `cbor:"1,keyasint"`
-	Body   []byte `cbor:"2,keyasint"`           // wire encoding of Application
-	Change []byte `cbor:"3,keyasint"`           // roster.Encode of the admission, signed by the joiner
-	Keeper []byte `cbor:"4,keyasint,omitempty"` // signature by the keeper's key; of an account of the circle
+type applicationMessage struct {
+	Proof           []byte `cbor:"1,keyasint"`
+	Body            []byte `cbor:"2,keyasint"`           // wire encoding of Application
+	Admission       []byte `cbor:"3,keyasint"`           // roster.Encode of the admission, signed by the joiner
+	KeeperSignature []byte `cbor:"4,keyasint,omitempty"` // signature by the keeper's key; of an account of the circle
 }
 
-// reply is what the inviter sends: exactly one field is set.
-type reply struct {
-	Refused   Code         `cbor:"1,keyasint,omitempty"`
-	Challenge *challenge   `cbor:"2,keyasint,omitempty"`
-	Waiting   bool         `cbor:"3,keyasint,omitempty"`
-	Welcome   *welcomeHead `cbor:"4,keyasint,omitempty"`
-	Guide     *Guide       `cbor:"5,keyasint,omitempty"`
-	Release   bool         `cbor:"6,keyasint,omitempty"` // the stream now serves to hand one on; only to who wants it
+// inviterReply is what the inviter sends: exactly one field is set.
+type inviterReply struct {
+	RefusalCode    RefusalCode       `cbor:"1,keyasint,omitempty"`
+	Challenge      *challengeMessage `cbor:"2,keyasint,omitempty"`
+	Waiting        bool              `cbor:"3,keyasint,omitempty"`
+	Welcome        *welcomeHeader    `cbor:"4,keyasint,omitempty"`
+	CircleInfo     *CircleInfo       `cbor:"5,keyasint,omitempty"`
+	ReleaseFollows bool              `cbor:"6,keyasint,omitempty"` // the stream now serves to hand one on; only to who wants it
 }
 
-// welcomeHead is followed by frames of encoded changes until Changes have come.
-type welcomeHead struct {
-	Changes int                      `cbor:"1,keyasint"`
-	Replica ident.ReplicaID          `cbor:"2,keyasint"`
-	Addrs   map[ident.BoxID][][]byte `cbor:"3,keyasint,omitempty"`
-	Extra   []byte                   `cbor:"4,keyasint,omitempty"`
+// welcomeHeader is followed by frames of encoded changes until Changes have come.
+type welcomeHeader struct {
+	NumChanges int                      `cbor:"1,keyasint"`
+	ReplicaID  ident.ReplicaID          `cbor:"2,keyasint"`
+	Addrs      map[ident.BoxID][][]byte `cbor:"3,keyasint,omitempty"`
+	Extra      []byte                   `cbor:"4,keyasint,omitempty"`
 }
 
-// proofKey is what the inviter keeps of a secret: enough to check a proof, too
+// deriveProofKey is what the inviter keeps of a secret: enough to check a proof, too
 // little to make the ticket again.
-func proofKey(s ticket.Secret) [32]byte {
+func deriveProofKey(s ticket.Secret) [32]byte {
 	return sha256.Sum256(append([]byte("redhen pair key\x00"), s[:]...))
 }
 
 // transcript is what a proof is about.
 type transcript struct {
-	Role    string      `cbor:"1,keyasint"`
-	Inviter ident.BoxID `cbor:"2,keyasint"`
-	Joiner  ident.BoxID `cbor:"3,keyasint"`
-	Hello   [16]byte    `cbor:"4,keyasint"`
-	Answer  [16]byte    `cbor:"5,keyasint"`
-	Body    []byte      `cbor:"6,keyasint"` // all else that was said, encoded
+	Role         string      `cbor:"1,keyasint"`
+	Inviter      ident.BoxID `cbor:"2,keyasint"`
+	Joiner       ident.BoxID `cbor:"3,keyasint"`
+	JoinerNonce  [16]byte    `cbor:"4,keyasint"`
+	InviterNonce [16]byte    `cbor:"5,keyasint"`
+	Body         []byte      `cbor:"6,keyasint"` // all else that was said, encoded
 }
 
 func (t transcript) mac(key [32]byte) []byte {
@@ -155,21 +155,21 @@ func (t transcript) mac(key [32]byte) []byte {
 	return m.Sum(nil)
 }
 
-func (c challenge) said() []byte {
+func (c challengeMessage) encodeWithoutProof() []byte {
 	c.Proof = nil
 	return wire.MustMarshal(c)
 }
 
-func (a application) said() []byte {
+func (a applicationMessage) encodeWithoutProof() []byte {
 	a.Proof = nil
 	return wire.MustMarshal(a)
 }
 
-// wordsFor returns the words that both sides show. They depend on the secret and
+// verificationWords returns the words that both sides show. They depend on the secret and
 // both boxes: someone else with a copied ticket shows others.
-func wordsFor(key [32]byte, inviter, joiner ident.BoxID) []Word {
+func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []VerificationWord {
 	sum := transcript{Role: "words", Inviter: inviter, Joiner: joiner}.mac(key)
-	words := make([]Word, 4)
+	words := make([]VerificationWord, 4)
 	for i := range words {
 		words[i] = wordAt(sum[i])
 	}
@@ -178,19 +178,19 @@ func wordsFor(key [32]byte, inviter, joiner ident.BoxID) []Word {
 
 // writeWelcome sends w in frames of bounded size, whatever the length of the chain.
 func writeWelcome(s p2p.Stream, w Welcome) error {
-	head := welcomeHead{Changes: len(w.Roster), Replica: w.Replica, Extra: w.Extra, Addrs: map[ident.BoxID][][]byte{}}
+	head := welcomeHeader{NumChanges: len(w.Roster), ReplicaID: w.ReplicaID, Extra: w.Extra, Addrs: map[ident.BoxID][][]byte{}}
 	for box, addrs := range w.Addrs {
-		for _, a := range addrs[:min(len(addrs), maxBoxAddrs)] {
+		for _, a := range addrs[:min(len(addrs), maxAddrsPerBox)] {
 			raw, _ := a.MarshalBinary() // never fails
 			head.Addrs[box] = append(head.Addrs[box], raw)
 		}
 	}
-	if err := wire.Write(s, reply{Welcome: &head}); err != nil {
+	if err := wire.Write(s, inviterReply{Welcome: &head}); err != nil {
 		return err
 	}
 	for changes := w.Roster; len(changes) > 0; {
 		var frame [][]byte
-		for size := 0; len(changes) > 0 && size < welcomeFrame; changes = changes[1:] {
+		for size := 0; len(changes) > 0 && size < targetWelcomeFrameSize; changes = changes[1:] {
 			raw := roster.Encode(changes[0])
 			frame = append(frame, raw)
 			size += len(raw)
@@ -203,13 +203,13 @@ func writeWelcome(s p2p.Stream, w Welcome) error {
 }
 
 // readWelcome reads what writeWelcome wrote; it verifies forms and limits only.
-func readWelcome(s p2p.Stream, head welcomeHead) (Welcome, error) {
-	w := Welcome{Replica: head.Replica, Extra: head.Extra, Addrs: map[ident.BoxID][]netip.AddrPort{}}
-	if head.Changes < 0 || head.Changes > roster.MaxChanges || len(head.Addrs) > maxWelcomeBox {
+func readWelcome(s p2p.Stream, head welcomeHeader) (Welcome, error) {
+	w := Welcome{ReplicaID: head.ReplicaID, Extra: head.Extra, Addrs: map[ident.BoxID][]netip.AddrPort{}}
+	if head.NumChanges < 0 || head.NumChanges > roster.MaxChanges || len(head.Addrs) > maxWelcomeBoxes {
 		return w, errors.New("welcome over the limits")
 	}
 	for box, addrs := range head.Addrs {
-		if _, err := ident.ParseBoxID(string(box)); err != nil || len(addrs) > maxBoxAddrs {
+		if _, err := ident.ParseBoxID(string(box)); err != nil || len(addrs) > maxAddrsPerBox {
 			return w, errors.New("welcome with bad addresses")
 		}
 		for _, raw := range addrs {
@@ -220,12 +220,12 @@ func readWelcome(s p2p.Stream, head welcomeHead) (Welcome, error) {
 			w.Addrs[box] = append(w.Addrs[box], a)
 		}
 	}
-	for len(w.Roster) < head.Changes {
+	for len(w.Roster) < head.NumChanges {
 		var frame [][]byte
-		if err := wire.Read(s, maxWelcome, &frame); err != nil {
+		if err := wire.Read(s, maxWelcomeFrameSize, &frame); err != nil {
 			return w, err
 		}
-		if len(frame) == 0 || len(w.Roster)+len(frame) > head.Changes {
+		if len(frame) == 0 || len(w.Roster)+len(frame) > head.NumChanges {
 			return w, errors.New("welcome with a wrong number of changes")
 		}
 		for _, raw := range frame {

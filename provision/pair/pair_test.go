@@ -33,44 +33,44 @@ func testKey(t testing.TB, seed byte) ident.Key {
 	return k
 }
 
-// world is a circle whose roster every member sees at once.
-type world struct {
-	t        testing.TB
-	mu       sync.Mutex
-	state    *roster.State
-	chain    []roster.Change
-	boxes    []*member
-	admits   int
-	level    atomic.Uint64
-	ahead    atomic.Int64 // the clock of all desks, in nanoseconds
-	troubled error        // what Admit answers, if not nil
-	guide    func(login string) Guide
+// testEnv is a circle whose roster every member sees at once.
+type testEnv struct {
+	t           testing.TB
+	mu          sync.Mutex
+	state       *roster.State
+	chain       []roster.Change
+	members     []*testMember
+	admitCalls  int
+	level       atomic.Uint64
+	clockOffset atomic.Int64 // the clock of all desks, in nanoseconds
+	admitErr    error        // what Admit answers, if not nil
+	circleInfo  func(login string) CircleInfo
 }
 
-// member is a box with a desk.
-type member struct {
+// testMember is a box with a desk.
+type testMember struct {
 	*p2ptest.Box
-	w    *world
-	key  ident.Key
-	spot *p2ptest.Spot
-	dirs [2]string
-	desk *Desk
-	log  *bytes.Buffer
+	env      *testEnv
+	key      ident.Key
+	location *p2ptest.Machine
+	dirs     [2]string
+	inviter  *Inviter
+	log      *bytes.Buffer
 }
 
-// found begins the circle with a box on the spot.
-func found(t testing.TB, at *p2ptest.Spot) (*world, *member) {
+// newTestCircle begins the circle with a box on the spot.
+func newTestCircle(t testing.TB, at *p2ptest.Machine) (*testEnv, *testMember) {
 	t.Helper()
-	w := &world{t: t}
+	w := &testEnv{t: t}
 	key := testKey(t, 1)
-	w.apply(roster.NewFound(roster.FoundBody{
+	w.mustApply(roster.NewCreateCircle(roster.CreateCircleBody{
 		CircleName: "Henhouse", Box: key.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street",
 		Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
 	}, key))
-	return w, w.start(&member{w: w, key: key, spot: at})
+	return w, w.startMember(&testMember{env: w, key: key, location: at})
 }
 
-func (w *world) apply(c roster.Change) {
+func (w *testEnv) mustApply(c roster.Change) {
 	w.t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -81,94 +81,94 @@ func (w *world) apply(c roster.Change) {
 	w.state, w.chain = state, append(w.chain, c)
 }
 
-func (w *world) now() *roster.State {
+func (w *testEnv) currentRoster() *roster.State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.state
 }
 
-// start runs a member's box with a desk, or runs it again.
-func (w *world) start(m *member) *member {
+// startMember runs a member's box with a desk, or runs it again.
+func (w *testEnv) startMember(m *testMember) *testMember {
 	w.t.Helper()
 	if m.dirs[0] == "" {
 		m.dirs = [2]string{w.t.TempDir(), w.t.TempDir()}
-		w.boxes = append(w.boxes, m)
+		w.members = append(w.members, m)
 	}
 	m.log = &bytes.Buffer{}
-	h, err := p2p.New(m.spot.Config(p2p.Config{Key: m.key, Dir: m.dirs[0]}))
+	h, err := p2p.New(m.location.HostConfig(p2p.Config{Key: m.key, Dir: m.dirs[0]}))
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	h.Handle(echoProtocol, p2p.Members, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
-	m.desk, err = New(Config{
-		Host: h, Key: m.key, Dir: m.dirs[1], Circle: w.now, Admit: w.admit, Guide: w.guide,
-		Level: w.level.Load, Release: handOn,
-		Date:   func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) },
+	h.Handle(echoProtocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
+	m.inviter, err = NewInviter(Config{
+		Host: h, Key: m.key, Dir: m.dirs[1], Roster: w.currentRoster, Admit: w.admit, CircleInfo: w.circleInfo,
+		RequiredLevel: w.level.Load, SendRelease: sendFakeRelease,
+		Now:    func() time.Time { return time.Now().Add(time.Duration(w.clockOffset.Load())) },
 		Logger: slog.New(slog.NewTextHandler(m.log, nil)),
 	})
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	m.Box = p2ptest.Run(w.t, h)
-	w.spread()
+	m.Box = p2ptest.RunBox(w.t, h)
+	w.publishMembers()
 	return m
 }
 
-// spread tells all boxes of the members, as the appliance does after each change.
-func (w *world) spread() {
+// publishMembers tells all boxes of the members, as the appliance does after each change.
+func (w *testEnv) publishMembers() {
 	var members []p2p.Member
-	for _, b := range w.now().Members() {
+	for _, b := range w.currentRoster().Members() {
 		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
 	}
-	for _, m := range w.boxes {
-		if w.now().Active(m.key.BoxID()) && m.Box != nil {
+	for _, m := range w.members {
+		if w.currentRoster().IsActive(m.key.BoxID()) && m.Box != nil {
 			m.SetMembers(members)
 		}
 	}
 }
 
-func (w *world) admit(_ context.Context, a Application, c roster.Change) (Welcome, error) {
+func (w *testEnv) admit(_ context.Context, a Application, c roster.Change) (Welcome, error) {
 	w.mu.Lock()
-	w.admits++
-	err := w.troubled
+	w.admitCalls++
+	err := w.admitErr
 	w.mu.Unlock()
 	if err != nil {
 		return Welcome{}, err
 	}
-	if a.Reads() < w.level.Load() {
-		return Welcome{}, &Refusal{TooOld}
+	if a.FormatLevel() < w.level.Load() {
+		return Welcome{}, &RefusalError{CodeBoxTooOld}
 	}
 	body, err := c.AdmitBody()
 	if err != nil {
 		return Welcome{}, err
 	}
-	if !w.now().Active(body.Box) {
-		w.apply(c)
-		w.spread()
+	if !w.currentRoster().IsActive(body.Box) {
+		w.mustApply(c)
+		w.publishMembers()
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Welcome{Roster: slices.Clone(w.chain), Replica: 7, Extra: append([]byte("welcome "), a.Account...)}, nil
+	return Welcome{Roster: slices.Clone(w.chain), ReplicaID: 7, Extra: append([]byte("welcome "), a.Account...)}, nil
 }
 
-// joiner is a box outside the circle.
-type joiner struct {
+// testJoiner is a box outside the circle.
+type testJoiner struct {
 	*p2ptest.Box
-	spot  *p2ptest.Spot
-	key   ident.Key
-	dir   string
-	app   Application
-	reads uint64
-	renew func(context.Context, p2p.Stream) error
-	fit   func(context.Context, Guide, Application) (Application, ident.Key, error)
+	location            *p2ptest.Machine
+	key                 ident.Key
+	dir                 string
+	app                 Application
+	formatLevel         uint64
+	installRelease      func(context.Context, p2p.Stream) error
+	completeApplication func(context.Context, CircleInfo, Application) (Application, ident.Key, error)
 
 	mu       sync.Mutex
-	progress []Progress
+	progress []JoinProgress
 }
 
-func newJoiner(t testing.TB, at *p2ptest.Spot, seed byte, name string) *joiner {
+func newTestJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *testJoiner {
 	t.Helper()
-	j := &joiner{key: testKey(t, seed), spot: at, dir: t.TempDir(), app: Application{
+	j := &testJoiner{key: testKey(t, seed), location: at, dir: t.TempDir(), app: Application{
 		BoxName: name, HouseName: name + " Lane", Keeper: ident.NewAccountID(),
 		KeeperKey: testKey(t, 100+seed).Public(), KeeperName: "Ada", Account: []byte("sealed"),
 	}}
@@ -176,49 +176,49 @@ func newJoiner(t testing.TB, at *p2ptest.Spot, seed byte, name string) *joiner {
 	return j
 }
 
-func (j *joiner) start(t testing.TB) {
+func (j *testJoiner) start(t testing.TB) {
 	t.Helper()
-	h, err := p2p.New(j.spot.Config(p2p.Config{Key: j.key, Dir: j.dir}))
+	h, err := p2p.New(j.location.HostConfig(p2p.Config{Key: j.key, Dir: j.dir}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.Handle(echoProtocol, p2p.Members, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
-	j.Box = p2ptest.Run(t, h)
+	h.Handle(echoProtocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
+	j.Box = p2ptest.RunBox(t, h)
 }
 
-type result struct {
+type joinResult struct {
 	welcome Welcome
 	err     error
 }
 
-// join asks in the background.
-func (j *joiner) join(ctx context.Context, t ticket.Ticket) chan result {
-	out := make(chan result, 1)
+// joinAsync asks in the background.
+func (j *testJoiner) joinAsync(ctx context.Context, t ticket.Ticket) chan joinResult {
+	out := make(chan joinResult, 1)
 	host := j.Host
 	go func() {
-		w, err := Join(ctx, Joiner{Host: host, Key: j.key, Ticket: t, Application: j.app, Fit: j.fit, Reads: j.reads, Renew: j.renew, Progress: j.see})
-		out <- result{w, err}
+		w, err := Join(ctx, Joiner{Host: host, Key: j.key, Ticket: t, Application: j.app, CompleteApplication: j.completeApplication, FormatLevel: j.formatLevel, InstallRelease: j.installRelease, OnProgress: j.recordProgress})
+		out <- joinResult{w, err}
 	}()
 	return out
 }
 
-func (j *joiner) see(p Progress) {
+func (j *testJoiner) recordProgress(p JoinProgress) {
 	j.mu.Lock()
 	j.progress = append(j.progress, p)
 	j.mu.Unlock()
 }
 
-func (j *joiner) last() Progress {
+func (j *testJoiner) lastProgress() JoinProgress {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.progress) == 0 {
-		return Progress{}
+		return JoinProgress{}
 	}
 	return j.progress[len(j.progress)-1]
 }
 
-// settle does what the appliance does with a welcome.
-func (j *joiner) settle(t testing.TB, w *world, r result) {
+// applyWelcome does what the appliance does with a welcome.
+func (j *testJoiner) applyWelcome(t testing.TB, w *testEnv, r joinResult) {
 	t.Helper()
 	if r.err != nil {
 		t.Fatal(r.err)
@@ -230,16 +230,16 @@ func (j *joiner) settle(t testing.TB, w *world, r result) {
 	var members []p2p.Member
 	for _, b := range state.Members() {
 		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
-		j.Learn(b.ID, r.welcome.Addrs[b.ID]...)
+		j.AddAddrHints(b.ID, r.welcome.Addrs[b.ID]...)
 	}
 	if err := j.SetMembers(members); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func issue(t testing.TB, d *Desk, terms Terms) ticket.Ticket {
+func mustIssueTicket(t testing.TB, d *Inviter, opts TicketOptions) ticket.Ticket {
 	t.Helper()
-	tk, err := d.Issue(terms)
+	tk, err := d.Issue(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -250,24 +250,24 @@ func issue(t testing.TB, d *Desk, terms Terms) ticket.Ticket {
 	return tk
 }
 
-func waitPending(t testing.TB, m *member) Pending {
+func waitForPendingJoin(t testing.TB, m *testMember) PendingJoin {
 	t.Helper()
-	for begun := time.Now(); len(m.desk.Pending()) == 0; {
-		if time.Since(begun) > time.Minute {
+	for start := time.Now(); len(m.inviter.PendingJoins()) == 0; {
+		if time.Since(start) > time.Minute {
 			t.Fatal("nobody came")
 		}
 		select {
-		case <-m.desk.Changed():
+		case <-m.inviter.Changed():
 		case <-time.After(time.Second):
 		}
 	}
-	return m.desk.Pending()[0]
+	return m.inviter.PendingJoins()[0]
 }
 
-func talk(t testing.TB, a *p2ptest.Box, to ident.BoxID) {
+func assertEchoWorks(t testing.TB, a *p2ptest.Box, to ident.BoxID) {
 	t.Helper()
-	a.Wait(t, "a link", 2*time.Minute, func() bool { // also over real sockets
-		return slices.ContainsFunc(a.Links(), func(l p2p.Link) bool { return l.Box == to && l.State != p2p.None })
+	a.WaitFor(t, "a link", 2*time.Minute, func() bool { // also over real sockets
+		return slices.ContainsFunc(a.Links(), func(l p2p.Link) bool { return l.Box == to && l.State != p2p.LinkDown })
 	})
 	s, err := a.Open(t.Context(), to, echoProtocol)
 	if err != nil {
@@ -282,43 +282,43 @@ func talk(t testing.TB, a *p2ptest.Box, to ident.BoxID) {
 	}
 }
 
-// inBubble runs a test on a simulated internet.
-func inBubble(t *testing.T, fn func(t *testing.T, n *p2ptest.Net)) {
+// runOnSimulatedNet runs a test on a simulated internet.
+func runOnSimulatedNet(t *testing.T, fn func(t *testing.T, n *p2ptest.Network)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) { fn(t, p2ptest.New(p2ptest.Config{Latency: 20 * time.Millisecond})) })
 }
 
-func TestABoxJoins(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		j := newJoiner(t, n.Router(p2ptest.PortRestricted).Spot(), 2, "Mill")
-		tk := issue(t, m.desk, Terms{})
-		done := j.join(t.Context(), tk)
-		p := waitPending(t, m)
-		if p.Box != j.Self() || p.Ticket != tk.ID() || p.Application.BoxName != "Mill" || string(p.Application.Account) != "sealed" {
+func TestJoin_SucceedsAfterApproval(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		j := newTestJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
+		done := j.joinAsync(t.Context(), tk)
+		p := waitForPendingJoin(t, m)
+		if p.Box != j.Self() || p.TicketID != tk.ID() || p.Application.BoxName != "Mill" || string(p.Application.Account) != "sealed" {
 			t.Errorf("pending %+v", p)
 		}
 		time.Sleep(time.Second)
-		if got := j.last(); got.Stage != Waiting || !slices.Equal(got.Words, p.Words) || len(p.Words) != 4 ||
-			got.CircleName != "Henhouse" || got.Inviter != "oak" {
-			t.Errorf("the joiner shows %+v, the inviter %v", got, p.Words)
+		if got := j.lastProgress(); got.Stage != StageWaiting || !slices.Equal(got.VerificationWords, p.VerificationWords) || len(p.VerificationWords) != 4 ||
+			got.CircleName != "Henhouse" || got.InviterName != "oak" {
+			t.Errorf("the joiner shows %+v, the inviter %v", got, p.VerificationWords)
 		}
-		if w.now().Active(j.Self()) {
+		if w.currentRoster().IsActive(j.Self()) {
 			t.Error("in before a person said yes")
 		}
 		time.Sleep(9 * time.Minute) // a person takes time
-		if err := m.desk.Approve(t.Context(), p.Box); err != nil {
+		if err := m.inviter.Approve(t.Context(), p.Box); err != nil {
 			t.Fatal(err)
 		}
 		r := <-done
-		j.settle(t, w, r)
-		if r.welcome.Replica != 7 || string(r.welcome.Extra) != "welcome sealed" || r.welcome.CircleName != "Henhouse" ||
+		j.applyWelcome(t, w, r)
+		if r.welcome.ReplicaID != 7 || string(r.welcome.Extra) != "welcome sealed" || r.welcome.CircleName != "Henhouse" ||
 			len(r.welcome.Addrs[m.Self()]) == 0 {
 			t.Errorf("welcome %+v", r.welcome)
 		}
-		talk(t, j.Box, m.Self())
-		talk(t, m.Box, j.Self())
-		if tickets := m.desk.Tickets(); len(tickets) != 1 || tickets[0].State != UsedUp || tickets[0].Box != j.Self() {
+		assertEchoWorks(t, j.Box, m.Self())
+		assertEchoWorks(t, m.Box, j.Self())
+		if tickets := m.inviter.Tickets(); len(tickets) != 1 || tickets[0].State != TicketUsed || tickets[0].Box != j.Self() {
 			t.Errorf("tickets %+v", tickets)
 		}
 	})
@@ -326,56 +326,56 @@ func TestABoxJoins(t *testing.T) {
 
 // Two homes behind the NATs that most homes have: the third box, which is public,
 // relays the pairing, and the homes end up with a direct link.
-func TestJoiningThroughAMember(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, public := found(t, n.Spot())
-		home := &member{w: w, key: testKey(t, 3), spot: n.Router(p2ptest.PortRestricted).Spot()}
-		w.apply(roster.NewAdmit(roster.AdmitBody{
-			Circle: w.now().Circle(), Inviter: public.key.BoxID(), Box: home.key.BoxID(), BoxName: "elm",
+func TestJoin_ThroughRelay(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, public := newTestCircle(t, n.AddMachine())
+		home := &testMember{env: w, key: testKey(t, 3), location: n.AddRouter(p2ptest.PortRestricted).AddMachine()}
+		w.mustApply(roster.NewAdmit(roster.AdmitBody{
+			Circle: w.currentRoster().Circle(), Inviter: public.key.BoxID(), Box: home.key.BoxID(), BoxName: "elm",
 			House: ident.NewHouseID(), HouseName: "Elm Row", Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 103).Public(),
 		}, public.key, home.key))
-		w.start(home)
-		home.Learn(public.Self(), public.Addrs()...)
-		talk(t, home.Box, public.Self())
+		w.startMember(home)
+		home.AddAddrHints(public.Self(), public.Addrs()...)
+		assertEchoWorks(t, home.Box, public.Self())
 		time.Sleep(10 * time.Second)
 
-		tk := issue(t, home.desk, Terms{})
+		tk := mustIssueTicket(t, home.inviter, TicketOptions{})
 		if tk.Relay == nil || tk.Relay.Box != public.Self() {
 			t.Fatalf("ticket %+v without the relay", tk)
 		}
-		j := newJoiner(t, n.Router(p2ptest.PortRestricted).Spot(), 2, "Mill")
-		done := j.join(t.Context(), tk)
-		p := waitPending(t, home)
-		if err := home.desk.Approve(t.Context(), p.Box); err != nil {
+		j := newTestJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
+		done := j.joinAsync(t.Context(), tk)
+		p := waitForPendingJoin(t, home)
+		if err := home.inviter.Approve(t.Context(), p.Box); err != nil {
 			t.Fatal(err)
 		}
-		j.settle(t, w, <-done)
-		talk(t, j.Box, home.Self())
-		talk(t, j.Box, public.Self())
-		talk(t, home.Box, j.Self())
-		j.Wait(t, "a direct link", 30*time.Second, func() bool { return j.State(home.Box) == p2p.Direct })
-		time.Sleep(ScreenTTL + time.Minute) // the door is shut: links among members stay
-		talk(t, home.Box, j.Self())
+		j.applyWelcome(t, w, <-done)
+		assertEchoWorks(t, j.Box, home.Self())
+		assertEchoWorks(t, j.Box, public.Self())
+		assertEchoWorks(t, home.Box, j.Self())
+		j.WaitFor(t, "a direct link", 30*time.Second, func() bool { return j.LinkStateTo(home.Box) == p2p.LinkDirect })
+		time.Sleep(ScreenTicketTTL + time.Minute) // the door is shut: links among members stay
+		assertEchoWorks(t, home.Box, j.Self())
 	})
 }
 
-func TestEitherSideRestartsWhilePairing(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		j := newJoiner(t, n.Router(p2ptest.PortRestricted).Spot(), 2, "Mill")
-		tk := issue(t, m.desk, Terms{TTL: GiftTTL})
-		done := j.join(t.Context(), tk)
-		words := waitPending(t, m).Words
+func TestJoin_SurvivesRestartOfEitherSide(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		j := newTestJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL})
+		done := j.joinAsync(t.Context(), tk)
+		words := waitForPendingJoin(t, m).VerificationWords
 
 		m.Stop()
 		time.Sleep(time.Hour)
-		w.start(m)
-		if again := waitPending(t, m); !slices.Equal(again.Words, words) {
-			t.Errorf("other words after a restart: %v, were %v", again.Words, words)
+		w.startMember(m)
+		if again := waitForPendingJoin(t, m); !slices.Equal(again.VerificationWords, words) {
+			t.Errorf("other words after a restart: %v, were %v", again.VerificationWords, words)
 		}
 
 		j.Stop()
-		m.Wait(t, "the joiner forgotten", time.Minute, func() bool { return len(m.desk.Pending()) == 0 })
+		m.WaitFor(t, "the joiner forgotten", time.Minute, func() bool { return len(m.inviter.PendingJoins()) == 0 })
 		<-time.After(time.Second)
 		select {
 		case r := <-done:
@@ -384,87 +384,87 @@ func TestEitherSideRestartsWhilePairing(t *testing.T) {
 		}
 		j.start(t)
 		ctx, cancel := context.WithCancel(t.Context())
-		done = j.join(ctx, tk)
-		p := waitPending(t, m)
+		done = j.joinAsync(ctx, tk)
+		p := waitForPendingJoin(t, m)
 
 		// The joiner loses its power in the moment of approval.
 		j.Stop()
 		cancel()
 		<-done
-		if err := m.desk.Approve(t.Context(), p.Box); err != nil && !errors.Is(err, ErrNotPending) {
+		if err := m.inviter.Approve(t.Context(), p.Box); err != nil && !errors.Is(err, ErrNotPending) {
 			t.Fatal(err)
 		}
 		j.start(t)
-		done = j.join(t.Context(), tk)
+		done = j.joinAsync(t.Context(), tk)
 		time.Sleep(30 * time.Second)
-		for _, p := range m.desk.Pending() {
-			m.desk.Approve(t.Context(), p.Box)
+		for _, p := range m.inviter.PendingJoins() {
+			m.inviter.Approve(t.Context(), p.Box)
 		}
-		j.settle(t, w, <-done)
-		talk(t, j.Box, m.Self())
+		j.applyWelcome(t, w, <-done)
+		assertEchoWorks(t, j.Box, m.Self())
 	})
 }
 
 // A box whose welcome was lost gets it again with the same ticket, unasked.
-func TestALostWelcomeIsGivenAgain(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		router := n.Router(p2ptest.PortRestricted)
-		j := newJoiner(t, router.Spot(), 2, "Mill")
-		tk := issue(t, m.desk, Terms{})
+func TestJoin_ResendsLostWelcome(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		router := n.AddRouter(p2ptest.PortRestricted)
+		j := newTestJoiner(t, router.AddMachine(), 2, "Mill")
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
 		ctx, cancel := context.WithCancel(t.Context())
-		done := j.join(ctx, tk)
-		p := waitPending(t, m)
-		router.Cut(true)
-		if err := m.desk.Approve(t.Context(), p.Box); err != nil {
+		done := j.joinAsync(ctx, tk)
+		p := waitForPendingJoin(t, m)
+		router.SetUnplugged(true)
+		if err := m.inviter.Approve(t.Context(), p.Box); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
 		cancel()
 		<-done
-		router.Cut(false)
+		router.SetUnplugged(false)
 		time.Sleep(time.Hour) // the ticket is old and used; the box is a member
-		j.settle(t, w, <-j.join(t.Context(), tk))
-		if w.admits != 2 || w.now().Len() != 2 {
-			t.Errorf("%d calls, %d changes; want 2 and 2", w.admits, w.now().Len())
+		j.applyWelcome(t, w, <-j.joinAsync(t.Context(), tk))
+		if w.admitCalls != 2 || w.currentRoster().Len() != 2 {
+			t.Errorf("%d calls, %d changes; want 2 and 2", w.admitCalls, w.currentRoster().Len())
 		}
-		talk(t, j.Box, m.Self())
+		assertEchoWorks(t, j.Box, m.Self())
 	})
 }
 
-func TestAWaivedTicketAsksNobody(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		j := newJoiner(t, n.Spot(), 2, "Mill")
-		j.settle(t, w, <-j.join(t.Context(), issue(t, m.desk, Terms{TTL: GiftTTL, Waived: true})))
-		talk(t, j.Box, m.Self())
+func TestJoin_AutoApproveSkipsApproval(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		j.applyWelcome(t, w, <-j.joinAsync(t.Context(), mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL, AutoApprove: true})))
+		assertEchoWorks(t, j.Box, m.Self())
 	})
 }
 
 // A circle shard that is apart admits nobody: the joiner goes on waiting.
-func TestATroubledAdmissionCanBeTriedAgain(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		j := newJoiner(t, n.Spot(), 2, "Mill")
-		done := j.join(t.Context(), issue(t, m.desk, Terms{}))
-		p := waitPending(t, m)
-		w.troubled = errors.New("needs one more house")
-		if err := m.desk.Approve(t.Context(), p.Box); !errors.Is(err, w.troubled) {
+func TestApprove_CanBeRetriedAfterError(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		done := j.joinAsync(t.Context(), mustIssueTicket(t, m.inviter, TicketOptions{}))
+		p := waitForPendingJoin(t, m)
+		w.admitErr = errors.New("needs one more house")
+		if err := m.inviter.Approve(t.Context(), p.Box); !errors.Is(err, w.admitErr) {
 			t.Errorf("got %v", err)
 		}
-		if len(m.desk.Pending()) != 1 || m.desk.Tickets()[0].State != Open {
+		if len(m.inviter.PendingJoins()) != 1 || m.inviter.Tickets()[0].State != TicketOpen {
 			t.Error("the joiner or the ticket is gone")
 		}
-		w.troubled = nil
-		if err := m.desk.Approve(t.Context(), p.Box); err != nil {
+		w.admitErr = nil
+		if err := m.inviter.Approve(t.Context(), p.Box); err != nil {
 			t.Fatal(err)
 		}
-		j.settle(t, w, <-done)
+		j.applyWelcome(t, w, <-done)
 	})
 }
 
 // Three boxes on one machine, over the machine's own TCP and UDP.
-func TestPairingOnOneMachine(t *testing.T) {
+func TestJoin_OverLoopbackSockets(t *testing.T) {
 	loopback := netip.MustParseAddr("127.0.0.1")
 	hosts := make([]*p2p.Host, 3)
 	for i := range hosts {
@@ -474,29 +474,29 @@ func TestPairingOnOneMachine(t *testing.T) {
 		}
 		hosts[i] = h
 	}
-	w := &world{t: t}
-	w.apply(roster.NewFound(roster.FoundBody{
+	w := &testEnv{t: t}
+	w.mustApply(roster.NewCreateCircle(roster.CreateCircleBody{
 		CircleName: "Henhouse", Box: hosts[0].Self(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street",
 		Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
 	}, testKey(t, 1)))
-	desk, err := New(Config{Host: hosts[0], Key: testKey(t, 1), Circle: w.now, Admit: w.admit})
+	inviter, err := NewInviter(Config{Host: hosts[0], Key: testKey(t, 1), Roster: w.currentRoster, Admit: w.admit})
 	if err != nil {
 		t.Fatal(err)
 	}
-	first := p2ptest.Run(t, hosts[0])
-	w.boxes = []*member{{Box: first, key: testKey(t, 1)}}
+	first := p2ptest.RunBox(t, hosts[0])
+	w.members = []*testMember{{Box: first, key: testKey(t, 1)}}
 	boxes := []*p2ptest.Box{first}
 	for i, h := range hosts[1:] {
-		h.Handle(echoProtocol, p2p.Members, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
-		j := &joiner{Box: p2ptest.Run(t, h), key: testKey(t, byte(i+2)), app: Application{
+		h.Handle(echoProtocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
+		j := &testJoiner{Box: p2ptest.RunBox(t, h), key: testKey(t, byte(i+2)), app: Application{
 			BoxName: fmt.Sprint("box", i), HouseName: fmt.Sprint("house", i), Keeper: ident.NewAccountID(), KeeperKey: testKey(t, byte(102+i)).Public(), Account: []byte("new"),
 		}}
-		j.settle(t, w, <-j.join(t.Context(), issue(t, desk, Terms{Waived: true})))
-		w.boxes = append(w.boxes, &member{Box: j.Box, key: j.key})
-		w.spread()
+		j.applyWelcome(t, w, <-j.joinAsync(t.Context(), mustIssueTicket(t, inviter, TicketOptions{AutoApprove: true})))
+		w.members = append(w.members, &testMember{Box: j.Box, key: j.key})
+		w.publishMembers()
 		boxes = append(boxes, j.Box)
 	}
-	talk(t, boxes[0], boxes[1].Self())
-	talk(t, boxes[1], boxes[2].Self()) // which met through the first
-	talk(t, boxes[0], boxes[2].Self())
+	assertEchoWorks(t, boxes[0], boxes[1].Self())
+	assertEchoWorks(t, boxes[1], boxes[2].Self()) // which met through the first
+	assertEchoWorks(t, boxes[0], boxes[2].Self())
 }

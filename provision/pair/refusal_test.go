@@ -21,15 +21,15 @@ import (
 	"redhen/provision/wire"
 )
 
-// refusedWith joins and wants the code, once in the inviter's log when it is its refusal.
-func refusedWith(t *testing.T, m *member, j *joiner, tk ticket.Ticket, want Code) {
+// assertJoinRefused joins and wants the code, once in the inviter's log when it is its refusal.
+func assertJoinRefused(t *testing.T, m *testMember, j *testJoiner, tk ticket.Ticket, want RefusalCode) {
 	t.Helper()
 	m.log.Reset()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	r := <-j.join(ctx, tk)
-	if got := refused(r.err); got == nil || got.Code != want {
-		t.Errorf("got %v, want: %s", r.err, (&Refusal{want}).Sentence())
+	r := <-j.joinAsync(ctx, tk)
+	if got := asRefusal(r.err); got == nil || got.Code != want {
+		t.Errorf("got %v, want: %s", r.err, (&RefusalError{want}).UserMessage())
 	}
 	time.Sleep(time.Second)
 	if n := strings.Count(m.log.String(), "box refused"); n != 1 {
@@ -37,135 +37,135 @@ func refusedWith(t *testing.T, m *member, j *joiner, tk ticket.Ticket, want Code
 	}
 }
 
-func TestRefusals(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		open := issue(t, m.desk, Terms{TTL: GiftTTL}) // keeps the door open
-		j := newJoiner(t, n.Spot(), 2, "Mill")
+func TestJoin_ReportsRefusalCodes(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		open := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL}) // keeps the door open
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
 
-		never, err := ticket.New(m.Self(), ticket.NewSecret(), m.Addrs(), nil)
+		unknown, err := ticket.New(m.Self(), ticket.NewSecret(), m.Addrs(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		refusedWith(t, m, j, never, Unknown)
+		assertJoinRefused(t, m, j, unknown, CodeTicketUnknown)
 
-		late := issue(t, m.desk, Terms{})
-		time.Sleep(ScreenTTL)
-		refusedWith(t, m, j, late, Expired)
+		expired := mustIssueTicket(t, m.inviter, TicketOptions{})
+		time.Sleep(ScreenTicketTTL)
+		assertJoinRefused(t, m, j, expired, CodeTicketExpired)
 
-		back := issue(t, m.desk, Terms{})
-		if err := m.desk.Revoke(back.ID()); err != nil {
+		revoked := mustIssueTicket(t, m.inviter, TicketOptions{})
+		if err := m.inviter.Revoke(revoked.ID()); err != nil {
 			t.Fatal(err)
 		}
-		refusedWith(t, m, j, back, Revoked)
-		if err := m.desk.Revoke(back.ID()); err != ErrNoTicket {
+		assertJoinRefused(t, m, j, revoked, CodeTicketRevoked)
+		if err := m.inviter.Revoke(revoked.ID()); err != ErrNoTicket {
 			t.Errorf("revoked twice: %v", err)
 		}
 
-		no := j.join(t.Context(), open)
-		m.desk.Reject(waitPending(t, m).Box)
-		if r := refused((<-no).err); r == nil || r.Code != Rejected {
+		rejected := j.joinAsync(t.Context(), open)
+		m.inviter.Reject(waitForPendingJoin(t, m).Box)
+		if r := asRefusal((<-rejected).err); r == nil || r.Code != CodeRejected {
 			t.Errorf("rejected: got %v", r)
 		}
 
 		j.app.BoxName = "OAK" // the founder's is called oak
-		refusedWith(t, m, j, open, NameTaken)
+		assertJoinRefused(t, m, j, open, CodeNameTaken)
 		j.app.BoxName = "Mill"
 
-		good := j.join(t.Context(), open)
-		if err := m.desk.Approve(t.Context(), waitPending(t, m).Box); err != nil {
+		good := j.joinAsync(t.Context(), open)
+		if err := m.inviter.Approve(t.Context(), waitForPendingJoin(t, m).Box); err != nil {
 			t.Fatal(err)
 		}
-		j.settle(t, w, <-good)
-		other := newJoiner(t, n.Spot(), 3, "Elm")
-		refusedWith(t, m, other, open, Used)
-		refusedWith(t, m, j, issue(t, m.desk, Terms{}), InCircle)
+		j.applyWelcome(t, w, <-good)
+		other := newTestJoiner(t, n.AddMachine(), 3, "Elm")
+		assertJoinRefused(t, m, other, open, CodeTicketUsed)
+		assertJoinRefused(t, m, j, mustIssueTicket(t, m.inviter, TicketOptions{}), CodeAlreadyInCircle)
 
-		before := w.now()
-		moved := roster.FoundBody{
+		before := w.currentRoster()
+		moved := roster.CreateCircleBody{
 			CircleName: "Other", Box: m.key.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street",
 			Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
 		}
-		stale := issue(t, m.desk, Terms{})
+		stale := mustIssueTicket(t, m.inviter, TicketOptions{})
 		w.state = nil
-		w.apply(roster.NewFound(moved, m.key))
-		refusedWith(t, m, other, stale, WrongCircle)
+		w.mustApply(roster.NewCreateCircle(moved, m.key))
+		assertJoinRefused(t, m, other, stale, CodeWrongCircle)
 		w.state = before
-		if w.now().Len() != 2 {
-			t.Errorf("refusals changed the roster: %d changes", w.now().Len())
+		if w.currentRoster().Len() != 2 {
+			t.Errorf("refusals changed the roster: %d changes", w.currentRoster().Len())
 		}
 	})
 }
 
-func TestAJoinerInACircleDoesNotEvenAsk(t *testing.T) {
-	_, err := Join(t.Context(), Joiner{Circle: "0123"})
-	if r := refused(err); r == nil || r.Code != InCircle {
+func TestJoin_FailsLocallyIfAlreadyInCircle(t *testing.T) {
+	_, err := Join(t.Context(), Joiner{CurrentCircle: "0123"})
+	if r := asRefusal(err); r == nil || r.Code != CodeAlreadyInCircle {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestFiveWrongProofsBurnATicket(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		tk := issue(t, m.desk, Terms{})
-		j := newJoiner(t, n.Spot(), 2, "Mill")
-		if err := j.Connect(t.Context(), p2p.Target{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
 			t.Fatal(err)
 		}
-		for i := 1; i <= maxWrong+1; i++ {
-			want := WrongProof
-			if i >= maxWrong {
-				want = Burnt
+		for i := 1; i <= maxWrongProofs+1; i++ {
+			want := CodeWrongProof
+			if i >= maxWrongProofs {
+				want = CodeTicketLocked
 			}
 			if i == 3 { // the count survives a restart
 				m.Stop()
 				time.Sleep(time.Second)
-				w.start(m)
-				if err := j.Connect(t.Context(), p2p.Target{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+				w.startMember(m)
+				if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if got := guess(t, j, m, tk); got != want {
+			if got := sendWrongProof(t, j, m, tk); got != want {
 				t.Errorf("guess %d: code %d, want %d", i, got, want)
 			}
 		}
-		refusedWith(t, m, j, tk, Burnt) // also for who knows the secret
-		if w.admits != 0 {
+		assertJoinRefused(t, m, j, tk, CodeTicketLocked) // also for who knows the secret
+		if w.admitCalls != 0 {
 			t.Error("let in")
 		}
 	})
 }
 
-// guess runs the protocol by hand with a wrong proof and returns the refusal.
-func guess(t *testing.T, j *joiner, m *member, tk ticket.Ticket) Code {
+// sendWrongProof runs the protocol by hand with a wrong proof and returns the refusal.
+func sendWrongProof(t *testing.T, j *testJoiner, m *testMember, tk ticket.Ticket) RefusalCode {
 	t.Helper()
 	s, err := j.Open(t.Context(), m.Self(), Protocol)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Reset()
-	wire.Write(s, hello{Version: version, Ticket: tk.ID()})
-	var r reply
+	wire.Write(s, helloMessage{Version: protocolVersion, TicketID: tk.ID()})
+	var r inviterReply
 	if err := wire.Read(s, 0, &r); err != nil {
 		t.Fatal(err)
 	}
 	if r.Challenge == nil {
-		return r.Refused
+		return r.RefusalCode
 	}
-	wire.Write(s, question{Proof: make([]byte, 32), Login: "ada"})
-	r = reply{}
+	wire.Write(s, infoRequest{Proof: make([]byte, 32), Login: "ada"})
+	r = inviterReply{}
 	if err := wire.Read(s, 0, &r); err != nil {
 		t.Fatal(err)
 	}
-	return r.Refused
+	return r.RefusalCode
 }
 
-func TestGarbageIsRefused(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		tk := issue(t, m.desk, Terms{})
-		j := newJoiner(t, n.Spot(), 2, "Mill")
-		if err := j.Connect(t.Context(), p2p.Target{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+func TestInviter_RefusesMalformedHello(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
 			t.Fatal(err)
 		}
 		big := append([]byte{0, 0, 0xff, 0xff}, make([]byte, 0xffff)...)
@@ -173,47 +173,47 @@ func TestGarbageIsRefused(t *testing.T) {
 			"text":        []byte("GET / HTTP/1.1\r\n\r\n"),
 			"empty frame": {0, 0, 0, 0},
 			"too large":   big,
-			"version":     frame(hello{Version: 9, Ticket: tk.ID()}),
-			"no version":  frame(hello{Ticket: tk.ID()}),
+			"version":     encodeFrame(helloMessage{Version: 9, TicketID: tk.ID()}),
+			"no version":  encodeFrame(helloMessage{TicketID: tk.ID()}),
 		} {
 			s, err := j.Open(t.Context(), m.Self(), Protocol)
 			if err != nil {
 				t.Fatal(err)
 			}
 			go s.Write(raw)
-			var r reply
-			if err := wire.Read(s, 0, &r); err != nil || r.Refused != Garbage {
+			var r inviterReply
+			if err := wire.Read(s, 0, &r); err != nil || r.RefusalCode != CodeMalformed {
 				t.Errorf("%s: got %+v, %v", name, r, err)
 			}
 			s.Reset()
 		}
-		if w.admits != 0 || m.desk.Tickets()[0].Wrong != 0 {
+		if w.admitCalls != 0 || m.inviter.Tickets()[0].WrongProofs != 0 {
 			t.Error("garbage changed something")
 		}
 	})
 }
 
-func frame(v any) []byte {
+func encodeFrame(v any) []byte {
 	var b bytes.Buffer
 	wire.Write(&b, v)
 	return b.Bytes()
 }
 
 // An application must be what its signed change says, by the box that sends it.
-func TestAnApplicationMustMatchItsChange(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		j := newJoiner(t, n.Spot(), 2, "Mill")
+func TestApplication_MustMatchSignedChange(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
 		j.app.House, j.app.Time = ident.NewHouseID(), 1
-		c := challenge{Circle: w.now().Circle()}
+		c := challengeMessage{Circle: w.currentRoster().Circle()}
 		body := func(change func(*roster.AdmitBody)) roster.AdmitBody {
-			b := j.app.admission(c, m.Self(), j.Self())
+			b := j.app.admitBody(c, m.Self(), j.Self())
 			change(&b)
 			return b
 		}
-		tk := stored{ID: "x"}
+		tk := ticketRecord{ID: "x"}
 		accept := func(a Application, ch roster.Change) error {
-			_, err := m.desk.accept(w.now(), tk, c, application{Body: wire.MustMarshal(a), Change: roster.Encode(ch)}, j.Self())
+			_, err := m.inviter.validateApplication(w.currentRoster(), tk, c, applicationMessage{Body: wire.MustMarshal(a), Admission: roster.Encode(ch)}, j.Self())
 			return err
 		}
 		same := body(func(*roster.AdmitBody) {})
@@ -221,7 +221,7 @@ func TestAnApplicationMustMatchItsChange(t *testing.T) {
 			t.Errorf("as it should be: %v", err)
 		}
 		long := j.app
-		long.Account = make([]byte, maxOpaque+1)
+		long.Account = make([]byte, maxOpaqueFieldSize+1)
 		for name, err := range map[string]error{
 			"other box name":   accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.BoxName = "x" }), j.key)),
 			"other keeper key": accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.KeeperKey = j.key.Public() }), j.key)),
@@ -231,7 +231,7 @@ func TestAnApplicationMustMatchItsChange(t *testing.T) {
 			"no admission":     accept(j.app, roster.NewRetire(roster.RetireBody{Circle: c.Circle, Box: j.Self()}, j.key)),
 			"long account":     accept(long, roster.NewAdmit(same, j.key)),
 		} {
-			if refused(err) == nil {
+			if asRefusal(err) == nil {
 				t.Errorf("%s: got %v", name, err)
 			}
 		}
@@ -239,60 +239,60 @@ func TestAnApplicationMustMatchItsChange(t *testing.T) {
 }
 
 // A copied ticket shows in the words, and at most one box gets in with it.
-func TestACopiedTicketShowsOtherWords(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		_, m := found(t, n.Spot())
-		tk := issue(t, m.desk, Terms{})
-		friend, thief := newJoiner(t, n.Spot(), 2, "Mill"), newJoiner(t, n.Spot(), 3, "Elm")
-		first, second := friend.join(t.Context(), tk), thief.join(t.Context(), tk)
+func TestCopiedTicket_ShowsDifferentWords(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		_, m := newTestCircle(t, n.AddMachine())
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
+		friend, thief := newTestJoiner(t, n.AddMachine(), 2, "Mill"), newTestJoiner(t, n.AddMachine(), 3, "Elm")
+		first, second := friend.joinAsync(t.Context(), tk), thief.joinAsync(t.Context(), tk)
 		time.Sleep(5 * time.Second)
-		p := m.desk.Pending()
-		if len(p) != 2 || slices.Equal(p[0].Words, p[1].Words) {
+		p := m.inviter.PendingJoins()
+		if len(p) != 2 || slices.Equal(p[0].VerificationWords, p[1].VerificationWords) {
 			t.Fatalf("pending %+v", p)
 		}
-		if err := m.desk.Approve(t.Context(), friend.Self()); err != nil {
+		if err := m.inviter.Approve(t.Context(), friend.Self()); err != nil {
 			t.Fatal(err)
 		}
 		if r := <-first; r.err != nil {
 			t.Error(r.err)
 		}
-		if r := refused((<-second).err); r == nil || r.Code != Used {
+		if r := asRefusal((<-second).err); r == nil || r.Code != CodeTicketUsed {
 			t.Errorf("the thief got %v", r)
 		}
 	})
 }
 
 // A box that says it is the inviter but does not know the secret is not told who joins.
-func TestTheInviterProvesItselfFirst(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		liar := newJoiner(t, n.Spot(), 1, "oak")
-		told := false
-		liar.Handle(Protocol, p2p.Anyone, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
+func TestJoin_AuthenticatesInviterFirst(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		impostor := newTestJoiner(t, n.AddMachine(), 1, "oak")
+		leaked := false
+		impostor.Handle(Protocol, p2p.AllowPairing, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 			wire.ReadFrame(s, 0)
-			wire.Write(s, reply{Challenge: &challenge{Proof: make([]byte, 32), Circle: "c"}})
+			wire.Write(s, inviterReply{Challenge: &challengeMessage{Proof: make([]byte, 32), Circle: "c"}})
 			_, err := wire.ReadFrame(s, 0)
-			told = err == nil
+			leaked = err == nil
 		})
-		liar.OpenDoor(time.Now().Add(time.Hour))
-		tk, err := ticket.New(liar.Self(), ticket.NewSecret(), liar.Addrs(), nil)
+		impostor.OpenPairingWindow(time.Now().Add(time.Hour))
+		tk, err := ticket.New(impostor.Self(), ticket.NewSecret(), impostor.Addrs(), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		j := newJoiner(t, n.Spot(), 2, "Mill")
-		if r := refused((<-j.join(t.Context(), tk)).err); r == nil || r.Code != WrongProof || told {
-			t.Errorf("got %v, told %v", r, told)
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		if r := asRefusal((<-j.joinAsync(t.Context(), tk)).err); r == nil || r.Code != CodeWrongProof || leaked {
+			t.Errorf("got %v, told %v", r, leaked)
 		}
 	})
 }
 
 // Outside of pairing a stranger finds nothing open, also while a ticket is out.
-func TestATicketOpensNothingElse(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		_, m := found(t, n.Spot())
-		tk := issue(t, m.desk, Terms{})
-		j := newJoiner(t, n.Spot(), 2, "Mill")
-		j.join(t.Context(), tk)
-		waitPending(t, m)
+func TestTicket_GrantsNoOtherProtocol(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		_, m := newTestCircle(t, n.AddMachine())
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		j.joinAsync(t.Context(), tk)
+		waitForPendingJoin(t, m)
 		for _, proto := range []string{echoProtocol, "/redhen/beat/1", "/redhen/book/1", "/libp2p/circuit/relay/0.2.0/hop"} {
 			s, err := j.Open(t.Context(), m.Self(), proto)
 			if err != nil {
@@ -309,86 +309,86 @@ func TestATicketOpensNothingElse(t *testing.T) {
 	})
 }
 
-func TestTicketsAreKeptWithoutTheirSecret(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
-		tk := issue(t, m.desk, Terms{TTL: GiftTTL})
+func TestTicketStore_PersistsWithoutSecret(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL})
 		raw, err := os.ReadFile(filepath.Join(m.dirs[1], "tickets"))
 		if err != nil || bytes.Contains(raw, tk.Secret[:]) {
 			t.Errorf("the secret is on disk, or nothing is: %v", err)
 		}
-		before := m.desk.Tickets()
+		before := m.inviter.Tickets()
 		m.Stop()
-		w.start(m)
-		if after := m.desk.Tickets(); len(after) != 1 || after[0] != before[0] {
+		w.startMember(m)
+		if after := m.inviter.Tickets(); len(after) != 1 || after[0] != before[0] {
 			t.Errorf("got %+v, want %+v", after, before)
 		}
 	})
 }
 
-func TestADamagedTicketFileIsBegunAnew(t *testing.T) {
+func TestTicketStore_StartsEmptyIfFileIsCorrupt(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "tickets"), []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if b := openBook(dir, slog.New(slog.DiscardHandler)); len(b.tickets) > 0 || b.put(stored{ID: "new"}, time.UnixMilli(0)) != nil {
+	if b := openTicketStore(dir, slog.New(slog.DiscardHandler)); len(b.tickets) > 0 || b.put(ticketRecord{ID: "new"}, time.UnixMilli(0)) != nil {
 		t.Errorf("the book has %+v, or takes no ticket", b.tickets)
 	}
 }
 
-func TestOldTicketsAreForgotten(t *testing.T) {
-	b := openBook("", nil)
+func TestTicketStore_PrunesOldTickets(t *testing.T) {
+	b := openTicketStore("", nil)
 	now := time.Now()
-	old := now.Add(-remember - time.Hour)
-	b.put(stored{ID: "old", Expires: old.UnixMilli()}, old)
+	old := now.Add(-ticketRetention - time.Hour)
+	b.put(ticketRecord{ID: "old", ExpiresAt: old.UnixMilli()}, old)
 	for i := range maxTickets - 1 {
-		if err := b.put(stored{ID: string(rune('A' + i)), Expires: now.UnixMilli()}, old); err != nil {
+		if err := b.put(ticketRecord{ID: string(rune('A' + i)), ExpiresAt: now.UnixMilli()}, old); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := b.put(stored{ID: "more", Expires: now.UnixMilli()}, old); err == nil {
+	if err := b.put(ticketRecord{ID: "more", ExpiresAt: now.UnixMilli()}, old); err == nil {
 		t.Error("more tickets than the limit")
 	}
-	if err := b.put(stored{ID: "new", Expires: now.UnixMilli()}, now); err != nil || len(b.tickets) != maxTickets {
+	if err := b.put(ticketRecord{ID: "new", ExpiresAt: now.UnixMilli()}, now); err != nil || len(b.tickets) != maxTickets {
 		t.Errorf("%d tickets, %v", len(b.tickets), err)
 	}
 }
 
-func TestIssueNeedsACircle(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *p2ptest.Net) {
-		w, m := found(t, n.Spot())
+func TestIssue_RequiresCircle(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
 		w.state = nil
-		if _, err := m.desk.Issue(Terms{}); err != ErrNoCircle {
+		if _, err := m.inviter.Issue(TicketOptions{}); err != ErrNoCircle {
 			t.Errorf("got %v", err)
 		}
 	})
 }
 
-func TestEveryCodeHasASentence(t *testing.T) {
-	seen := map[string]Code{}
-	for c := Garbage; c <= BadKeeper; c++ {
-		s := (&Refusal{c}).Sentence()
+func TestRefusalError_HasMessageForEveryCode(t *testing.T) {
+	seen := map[string]RefusalCode{}
+	for c := CodeMalformed; c <= CodeKeeperKeyMismatch; c++ {
+		s := (&RefusalError{c}).UserMessage()
 		if other, twice := seen[s]; twice || !strings.HasSuffix(s, ".") {
 			t.Errorf("code %d and %d: %q", c, other, s)
 		}
 		seen[s] = c
-		counted := c == WrongProof || c == Burnt // the inviter counts wrong proofs
+		counted := c == CodeWrongProof || c == CodeTicketLocked // the inviter counts wrong proofs
 		if strings.Contains(s, "Nothing was changed.") == counted {
 			t.Errorf("code %d does not say truly whether something was changed: %q", c, s)
 		}
 	}
 }
 
-func TestATicketServesNearAndFar(t *testing.T) {
+func TestPrioritizeAddrs_PutsPublicAndLANFirst(t *testing.T) {
 	var all []netip.AddrPort
 	for _, a := range []string{"8.0.0.1:1", "8.0.0.2:1", "8.0.0.3:1", "192.168.1.2:1", "10.0.0.2:1"} {
 		all = append(all, netip.MustParseAddrPort(a))
 	}
-	got := fmt.Sprint(bestMix(all))
+	got := fmt.Sprint(prioritizeAddrs(all))
 	if want := "[8.0.0.1:1 192.168.1.2:1 8.0.0.2:1 8.0.0.3:1 10.0.0.2:1]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if got := bestMix(all[3:]); len(got) != 2 {
+	if got := prioritizeAddrs(all[3:]); len(got) != 2 {
 		t.Errorf("without a public address: %v", got)
 	}
 }

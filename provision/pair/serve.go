@@ -12,25 +12,25 @@ import (
 	"redhen/provision/wire"
 )
 
-// serve talks to one joiner, and logs a refusal once.
-func (d *Desk) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+// handleStream talks to one joiner, and logs a refusal once.
+func (d *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	d.mu.Lock()
-	d.streams++
-	busy := d.streams > maxStreams
+	d.activeStreams++
+	busy := d.activeStreams > maxConcurrentJoiners
 	d.mu.Unlock()
 	defer func() {
 		d.mu.Lock()
-		d.streams--
+		d.activeStreams--
 		d.mu.Unlock()
 	}()
-	var err error = &Refusal{Busy}
+	var err error = &RefusalError{CodeInviterBusy}
 	if !busy {
-		err = d.talk(ctx, from, s)
+		err = d.runProtocol(ctx, from, s)
 	}
-	if r := refused(err); r != nil {
-		d.log.Info("box refused", "box", from.Short(), "why", r.Sentence())
-		s.SetDeadline(time.Now().Add(patience))
-		err = wire.Write(s, reply{Refused: r.Code})
+	if r := asRefusal(err); r != nil {
+		d.log.Info("box refused", "box", from.Short(), "why", r.UserMessage())
+		s.SetDeadline(time.Now().Add(messageTimeout))
+		err = wire.Write(s, inviterReply{RefusalCode: r.Code})
 	}
 	if err != nil {
 		s.Reset()
@@ -40,78 +40,78 @@ func (d *Desk) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	s.Read(make([]byte, 1)) // until the joiner has taken it and closed
 }
 
-func (d *Desk) talk(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
-	s.SetDeadline(time.Now().Add(patience))
-	var h hello
-	if err := wire.Read(s, maxHello, &h); err != nil || h.Version != version {
-		return &Refusal{Garbage}
+func (d *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
+	s.SetDeadline(time.Now().Add(messageTimeout))
+	var h helloMessage
+	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.Version != protocolVersion {
+		return &RefusalError{CodeMalformed}
 	}
-	state := d.cfg.Circle()
+	state := d.cfg.Roster()
 	if state == nil {
-		return &Refusal{WrongCircle}
+		return &RefusalError{CodeWrongCircle}
 	}
 	d.mu.Lock()
-	t, refusal := d.book.find(h.Ticket, from, state.Circle(), d.now())
+	t, refusal := d.store.findUsable(h.TicketID, from, state.Circle(), d.now())
 	d.mu.Unlock()
-	if refusal != nil && !(refusal.Code == Expired && admitted(state, t, from)) {
+	if refusal != nil && !(refusal.Code == CodeTicketExpired && wasAdmitted(state, t, from)) {
 		return refusal
 	}
-	v, err := d.examine(state, t, h, from, s)
+	v, err := d.verifyJoiner(state, t, h, from, s)
 	if err != nil {
 		return err
 	}
-	if v.Application.Reads() < d.cfg.Level() {
-		return d.tooOld(ctx, v, s)
+	if v.Application.FormatLevel() < d.cfg.RequiredLevel() {
+		return d.handleOutdatedJoiner(ctx, v, s)
 	}
-	d.noteOutdated(v, nil)
-	err = d.letIn(ctx, v, t.Waived || admitted(state, t, from), s)
-	if r := refused(err); r != nil && r.Code == TooOld {
-		return errAgain // the level rose meanwhile
+	d.recordOutdatedBox(v, nil)
+	err = d.admitAndWelcome(ctx, v, t.AutoApprove || wasAdmitted(state, t, from), s)
+	if r := asRefusal(err); r != nil && r.Code == CodeBoxTooOld {
+		return errRetryJoin // the level rose meanwhile
 	}
 	return err
 }
 
-// letIn welcomes a joiner, at once or after a person's yes.
-func (d *Desk) letIn(ctx context.Context, v *visit, atOnce bool, s p2p.Stream) error {
-	if atOnce {
+// admitAndWelcome welcomes a joiner, at once or after a person's yes.
+func (d *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, skipApproval bool, s p2p.Stream) error {
+	if skipApproval {
 		w, err := d.admit(ctx, v)
 		if err != nil {
 			return err
 		}
-		return d.welcome(s, w)
+		return d.sendWelcome(s, w)
 	}
-	return d.await(ctx, v, s)
+	return d.awaitDecision(ctx, v, s)
 }
 
-// await has the joiner wait for a decision. A joiner that goes away is forgotten;
+// awaitDecision has the joiner wait for a decision. A joiner that goes away is forgotten;
 // it comes again by itself.
-func (d *Desk) await(ctx context.Context, v *visit, s p2p.Stream) error {
-	if err := wire.Write(s, reply{Waiting: true}); err != nil {
+func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Stream) error {
+	if err := wire.Write(s, inviterReply{Waiting: true}); err != nil {
 		return err
 	}
 	s.SetDeadline(time.Time{})
 	d.mu.Lock()
 	if old := d.pending[v.Box]; old != nil {
-		v.Since = old.Since
+		v.WaitingSince = old.WaitingSince
 	}
 	d.pending[v.Box] = v
 	d.mu.Unlock()
-	d.change()
-	defer d.change()
-	gone := make(chan struct{})
+	d.notifyChanged()
+	defer d.notifyChanged()
+	disconnected := make(chan struct{})
 	go func() { // ends with the stream
 		s.Read(make([]byte, 1))
-		close(gone)
+		close(disconnected)
 	}()
 	select {
-	case what := <-v.decided:
+	case outcome := <-v.decisionCh:
 		s.SetReadDeadline(time.Now()) // one reader at a time
-		<-gone
-		if what.refusal != nil {
-			return what.refusal
+		<-disconnected
+		if outcome.refusal != nil {
+			return outcome.refusal
 		}
-		return d.welcome(s, what.welcome)
-	case <-gone:
+		return d.sendWelcome(s, outcome.welcome)
+	case <-disconnected:
 	case <-ctx.Done():
 	}
 	d.mu.Lock()
@@ -120,18 +120,18 @@ func (d *Desk) await(ctx context.Context, v *visit, s p2p.Stream) error {
 	}
 	d.mu.Unlock()
 	s.Reset()
-	<-gone
+	<-disconnected
 	return fmt.Errorf("joiner %s went away", v.Box.Short())
 }
 
-// welcome sends the welcome, with addresses that this box knows where the caller gave none.
-func (d *Desk) welcome(s p2p.Stream, w Welcome) error {
-	s.SetDeadline(time.Now().Add(5 * patience))
+// sendWelcome sends the welcome, with addresses that this box knows where the caller gave none.
+func (d *Inviter) sendWelcome(s p2p.Stream, w Welcome) error {
+	s.SetDeadline(time.Now().Add(5 * messageTimeout))
 	addrs := maps.Clone(w.Addrs)
 	if addrs == nil {
 		addrs = map[ident.BoxID][]netip.AddrPort{}
 	}
-	if state := d.cfg.Circle(); state != nil {
+	if state := d.cfg.Roster(); state != nil {
 		for _, b := range state.Members() {
 			if known := d.cfg.Host.AddrsOf(b.ID); len(addrs[b.ID]) == 0 && len(known) > 0 {
 				addrs[b.ID] = known

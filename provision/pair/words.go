@@ -2,20 +2,20 @@ package pair
 
 import "strings"
 
-// Word is a word and its picture, for people to compare.
-type Word struct {
-	Picture string // one emoji
-	Text    string // lower case
+// VerificationWord is a word and its picture, for people to compare.
+type VerificationWord struct {
+	Emoji string // one emoji
+	Text  string // lower case
 }
 
 // String returns both.
-func (w Word) String() string { return w.Picture + " " + w.Text }
+func (w VerificationWord) String() string { return w.Emoji + " " + w.Text }
 
 // wordAt returns the word of a number.
-func wordAt(i byte) Word {
+func wordAt(i byte) VerificationWord {
 	line := strings.Split(wordList, "\n")[1+int(i)/16]
-	picture, text, _ := strings.Cut(strings.Split(line, ",")[i%16], " ")
-	return Word{picture, text}
+	emoji, text, _ := strings.Cut(strings.Split(line, ",")[i%16], " ")
+	return VerificationWord{emoji, text}
 }
 
 // wordList holds 256 words with a picture each, 16 to a line. Its order never

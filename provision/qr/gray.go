@@ -8,61 +8,61 @@ import (
 	"github.com/makiuchi-d/gozxing"
 )
 
-// gray is a picture of bytes, 0 black to 255 white, row by row.
-type gray struct {
+// grayImage is a picture of bytes, 0 black to 255 white, row by row.
+type grayImage struct {
 	width, height int
 	pix           []byte
 }
 
-func newGray(width, height int) gray {
-	return gray{width, height, make([]byte, width*height)}
+func newGrayImage(width, height int) grayImage {
+	return grayImage{width, height, make([]byte, width*height)}
 }
 
-// grayOf makes a gray picture. What is transparent becomes white, as on a page.
-func grayOf(img image.Image) gray {
+// toGrayImage makes a gray picture. What is transparent becomes white, as on a page.
+func toGrayImage(img image.Image) grayImage {
 	size := img.Bounds().Size()
 	if y, ok := img.(*image.YCbCr); ok {
-		return crop(y.Y[y.YOffset(y.Rect.Min.X, y.Rect.Min.Y):], y.YStride, size)
+		return copyPlane(y.Y[y.YOffset(y.Rect.Min.X, y.Rect.Min.Y):], y.YStride, size)
 	}
 	g := image.NewGray(image.Rectangle{Max: size})
 	draw.Draw(g, g.Rect, image.NewUniform(color.White), image.Point{}, draw.Src)
 	draw.Draw(g, g.Rect, img, img.Bounds().Min, draw.Over)
-	return gray{size.X, size.Y, g.Pix}
+	return grayImage{size.X, size.Y, g.Pix}
 }
 
-func crop(pix []byte, stride int, size image.Point) gray {
-	g := newGray(size.X, size.Y)
+func copyPlane(pix []byte, stride int, size image.Point) grayImage {
+	g := newGrayImage(size.X, size.Y)
 	for y := range size.Y {
 		copy(g.pix[y*size.X:(y+1)*size.X], pix[y*stride:])
 	}
 	return g
 }
 
-// stretched spreads the middle 98 % of the tones over the whole range: a photo
+// stretchContrast spreads the middle 98 % of the tones over the whole range: a photo
 // taken in the dark becomes one with black and white in it.
-func (g gray) stretched() gray {
-	var count [256]int
+func (g grayImage) stretchContrast() grayImage {
+	var histogram [256]int
 	for _, p := range g.pix {
-		count[p]++
+		histogram[p]++
 	}
-	low, high := tone(count, len(g.pix)/100), tone(count, len(g.pix)*99/100)
+	low, high := levelAtRank(histogram, len(g.pix)/100), levelAtRank(histogram, len(g.pix)*99/100)
 	if high-low < 2 {
 		return g
 	}
-	var to [256]byte
-	for i := range to {
-		to[i] = byte(min(255, max(0, (i-low)*255/(high-low))))
+	var lookup [256]byte
+	for i := range lookup {
+		lookup[i] = byte(min(255, max(0, (i-low)*255/(high-low))))
 	}
-	out := newGray(g.width, g.height)
+	out := newGrayImage(g.width, g.height)
 	for i, p := range g.pix {
-		out.pix[i] = to[p]
+		out.pix[i] = lookup[p]
 	}
 	return out
 }
 
-// tone returns the tone of the n-th darkest pixel.
-func tone(count [256]int, n int) int {
-	for i, c := range count {
+// levelAtRank returns the tone of the n-th darkest pixel.
+func levelAtRank(histogram [256]int, n int) int {
+	for i, c := range histogram {
 		if n < c {
 			return i
 		}
@@ -71,12 +71,12 @@ func tone(count [256]int, n int) int {
 	return 255
 }
 
-// shrunk averages squares of factor by factor pixels; what is left at the edges is cut off.
-func (g gray) shrunk(factor int) gray {
+// downscale averages squares of factor by factor pixels; what is left at the edges is cut off.
+func (g grayImage) downscale(factor int) grayImage {
 	if factor == 1 {
 		return g
 	}
-	out := newGray(g.width/factor, g.height/factor)
+	out := newGrayImage(g.width/factor, g.height/factor)
 	sums := make([]int, out.width)
 	for y := range out.height {
 		clear(sums)
@@ -95,9 +95,9 @@ func (g gray) shrunk(factor int) gray {
 	return out
 }
 
-// enlarged repeats every pixel factor times in both directions.
-func (g gray) enlarged(factor int) gray {
-	out := newGray(g.width*factor, g.height*factor)
+// upscale repeats every pixel factor times in both directions.
+func (g grayImage) upscale(factor int) grayImage {
+	out := newGrayImage(g.width*factor, g.height*factor)
 	for i := range out.pix {
 		x, y := i%out.width, i/out.width
 		out.pix[i] = g.pix[y/factor*g.width+x/factor]
@@ -105,9 +105,9 @@ func (g gray) enlarged(factor int) gray {
 	return out
 }
 
-// turned is the picture turned by a quarter, clockwise.
-func (g gray) turned() gray {
-	out := newGray(g.height, g.width)
+// rotate90 is the picture turned by a quarter, clockwise.
+func (g grayImage) rotate90() grayImage {
+	out := newGrayImage(g.height, g.width)
 	for i, p := range g.pix {
 		x, y := i%g.width, i/g.width
 		out.pix[x*out.width+out.width-1-y] = p
@@ -115,16 +115,16 @@ func (g gray) turned() gray {
 	return out
 }
 
-// inverted makes a light code on a dark ground a dark one on a light ground.
-func (g gray) inverted() gray {
-	out := newGray(g.width, g.height)
+// invert makes a light code on a dark ground a dark one on a light ground.
+func (g grayImage) invert() grayImage {
+	out := newGrayImage(g.width, g.height)
 	for i, p := range g.pix {
 		out.pix[i] = 255 - p
 	}
 	return out
 }
 
-// luminance shows the picture to gozxing.
-func (g gray) luminance() (gozxing.LuminanceSource, error) {
+// luminanceSource shows the picture to gozxing.
+func (g grayImage) luminanceSource() (gozxing.LuminanceSource, error) {
 	return gozxing.NewPlanarYUVLuminanceSource(g.pix, g.width, g.height, 0, 0, g.width, g.height, false)
 }

@@ -18,49 +18,49 @@ import (
 	"testing"
 )
 
-// camera takes a photo of a code as a phone would: from some side, in some light.
+// fakeCamera takes a photo of a code as a phone would: from some side, in some light.
 // Lengths are in parts of the picture's width, angles in degrees.
-type camera struct {
-	width, height int
-	size          float64 // of the code's picture
-	x, y          float64 // of its middle, from the picture's
-	turn          float64 // in the picture's plane
-	tilt, pan     float64 // out of it
-	blur          int     // pixels
-	light         float64 // 1 is daylight
-	shadow        float64 // how much darker the right edge is
-	noise         float64 // deviation of a tone
-	quality       int     // of the JPEG
-	mirrored      bool
+type fakeCamera struct {
+	width, height    int
+	codeSize         float64 // of the code's picture
+	offsetX, offsetY float64 // of its middle, from the picture's
+	rotation         float64 // in the picture's plane
+	tilt, pan        float64 // out of it
+	blur             int     // pixels
+	brightness       float64 // 1 is daylight
+	shadow           float64 // how much darker the right edge is
+	noise            float64 // deviation of a tone
+	jpegQuality      int     // of the JPEG
+	mirrored         bool
 }
 
-func ordinary() camera {
-	return camera{width: 800, height: 600, size: 0.5, light: 0.9, noise: 4, quality: 75}
+func defaultCamera() fakeCamera {
+	return fakeCamera{width: 800, height: 600, codeSize: 0.5, brightness: 0.9, noise: 4, jpegQuality: 75}
 }
 
-// photo returns the JPEG that the camera took of c on a cluttered wall.
-func (cam camera) photo(t testing.TB, c Code) []byte {
+// takePhoto returns the JPEG that the camera took of c on a cluttered wall.
+func (cam fakeCamera) takePhoto(t testing.TB, c Code) []byte {
 	t.Helper()
 	r := rand.New(rand.NewPCG(uint64(cam.width), 7))
 	img := image.NewGray(image.Rect(0, 0, cam.width, cam.height))
-	at, see := cam.projection(), scene(c)
+	project, brightnessAt := cam.projection(), wallScene(c)
 	for y := range cam.height {
 		for x := range cam.width {
-			img.Pix[y*img.Stride+x] = byte(255 * supersample(at, see, float64(x), float64(y)))
+			img.Pix[y*img.Stride+x] = byte(255 * supersample(project, brightnessAt, float64(x), float64(y)))
 		}
 	}
 	for range cam.blur {
-		img = smear(img)
+		img = boxBlur(img)
 	}
 	for y := range cam.height {
 		for x := range cam.width {
 			p := &img.Pix[y*img.Stride+x]
-			light := cam.light * (1 - cam.shadow*float64(x)/float64(cam.width))
+			light := cam.brightness * (1 - cam.shadow*float64(x)/float64(cam.width))
 			*p = byte(min(255, max(0, float64(*p)*light+r.NormFloat64()*cam.noise)))
 		}
 	}
 	var b bytes.Buffer
-	if err := jpeg.Encode(&b, img, &jpeg.Options{Quality: cam.quality}); err != nil {
+	if err := jpeg.Encode(&b, img, &jpeg.Options{Quality: cam.jpegQuality}); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
@@ -68,14 +68,14 @@ func (cam camera) photo(t testing.TB, c Code) []byte {
 
 // projection maps a point of the picture to the code's plane, where the code's
 // picture with its border is the square from -0.5 to 0.5.
-func (cam camera) projection() func(x, y float64) (u, v float64) {
-	sinT, cosT := math.Sincos(cam.turn * math.Pi / 180)
+func (cam fakeCamera) projection() func(x, y float64) (u, v float64) {
+	sinT, cosT := math.Sincos(cam.rotation * math.Pi / 180)
 	tanX, tanY := math.Tan(cam.pan*math.Pi/180), math.Tan(cam.tilt*math.Pi/180)
 	wide, high := math.Sqrt(1+tanX*tanX), math.Sqrt(1+tanY*tanY)
 	w := float64(cam.width)
 	return func(x, y float64) (float64, float64) {
-		px := ((x-w/2)/w - cam.x) / cam.size
-		py := ((y-float64(cam.height)/2)/w - cam.y) / cam.size
+		px := ((x-w/2)/w - cam.offsetX) / cam.codeSize
+		py := ((y-float64(cam.height)/2)/w - cam.offsetY) / cam.codeSize
 		if cam.mirrored {
 			px = -px
 		}
@@ -86,16 +86,16 @@ func (cam camera) projection() func(x, y float64) (u, v float64) {
 }
 
 // supersample averages two points of one pixel, as a lens does.
-func supersample(at func(x, y float64) (float64, float64), see func(u, v float64) float64, x, y float64) float64 {
-	return (see(at(x, y)) + see(at(x+0.5, y+0.5))) / 2
+func supersample(project func(x, y float64) (float64, float64), brightnessAt func(u, v float64) float64, x, y float64) float64 {
+	return (brightnessAt(project(x, y)) + brightnessAt(project(x+0.5, y+0.5))) / 2
 }
 
-// scene is a white sheet with the code on a wall with stripes and squares.
-func scene(c Code) func(u, v float64) float64 {
-	side := float64(c.size + 2*quiet)
+// wallScene is a white sheet with the code on a wall with stripes and squares.
+func wallScene(c Code) func(u, v float64) float64 {
+	side := float64(c.size + 2*quietZone)
 	return func(u, v float64) float64 {
 		if math.Abs(u) < 0.5 && math.Abs(v) < 0.5 {
-			if c.Black(int((u+0.5)*side)-quiet, int((v+0.5)*side)-quiet) {
+			if c.IsBlack(int((u+0.5)*side)-quietZone, int((v+0.5)*side)-quietZone) {
 				return 0.08
 			}
 			return 0.95
@@ -110,8 +110,8 @@ func scene(c Code) func(u, v float64) float64 {
 	}
 }
 
-// smear averages every pixel with its neighbours; the outermost ones stay.
-func smear(img *image.Gray) *image.Gray {
+// boxBlur averages every pixel with its neighbours; the outermost ones stay.
+func boxBlur(img *image.Gray) *image.Gray {
 	out := image.NewGray(img.Rect)
 	copy(out.Pix, img.Pix)
 	for y := 1; y < img.Rect.Dy()-1; y++ {
@@ -128,97 +128,97 @@ func smear(img *image.Gray) *image.Gray {
 	return out
 }
 
-func TestPhotos(t *testing.T) {
-	c := drawn(t, link)
-	for name, edit := range map[string]func(*camera){
-		"straight":           func(*camera) {},
-		"turned 7°":          func(c *camera) { c.turn = 7 },
-		"turned 30°":         func(c *camera) { c.turn = 30 },
-		"turned 45°":         func(c *camera) { c.turn = 45 },
-		"on its side":        func(c *camera) { c.turn = 90 },
-		"on its head":        func(c *camera) { c.turn = 180 },
-		"turned 200°":        func(c *camera) { c.turn = 200 },
-		"from above":         func(c *camera) { c.tilt = 25 },
-		"from the left":      func(c *camera) { c.pan = -25 },
-		"from below right":   func(c *camera) { c.pan, c.tilt, c.turn = 14, -14, 10 },
-		"blurred":            func(c *camera) { c.blur = 4 },
-		"dark":               func(c *camera) { c.light, c.noise = 0.15, 2 },
-		"very dark":          func(c *camera) { c.light, c.noise, c.quality = 0.07, 0.7, 95 },
-		"noisy":              func(c *camera) { c.noise = 25 },
-		"half in the shadow": func(c *camera) { c.shadow = 0.8 },
-		"badly compressed":   func(c *camera) { c.quality = 12 },
-		"in a corner":        func(c *camera) { c.size, c.x, c.y = 0.3, 0.3, -0.2 },
-		"small":              func(c *camera) { c.width, c.height, c.size, c.x = 2000, 900, 0.13, 0.2 },
-		"two million pixels": func(c *camera) { c.width, c.height, c.size, c.turn, c.blur = 1600, 1200, 0.4, 12, 1 },
-		"thumbnail":          func(c *camera) { c.width, c.height, c.size = 320, 300, 0.9 },
-		"in a mirror":        func(c *camera) { c.mirrored = true },
-		"everything at once": func(c *camera) {
-			c.turn, c.tilt, c.blur, c.light, c.shadow, c.noise, c.quality = 17, 12, 2, 0.4, 0.4, 6, 60
+func TestDecode_SimulatedPhotos(t *testing.T) {
+	c := mustEncode(t, longestTicketLink)
+	for name, edit := range map[string]func(*fakeCamera){
+		"straight":           func(*fakeCamera) {},
+		"turned 7°":          func(c *fakeCamera) { c.rotation = 7 },
+		"turned 30°":         func(c *fakeCamera) { c.rotation = 30 },
+		"turned 45°":         func(c *fakeCamera) { c.rotation = 45 },
+		"on its side":        func(c *fakeCamera) { c.rotation = 90 },
+		"on its head":        func(c *fakeCamera) { c.rotation = 180 },
+		"turned 200°":        func(c *fakeCamera) { c.rotation = 200 },
+		"from above":         func(c *fakeCamera) { c.tilt = 25 },
+		"from the left":      func(c *fakeCamera) { c.pan = -25 },
+		"from below right":   func(c *fakeCamera) { c.pan, c.tilt, c.rotation = 14, -14, 10 },
+		"blurred":            func(c *fakeCamera) { c.blur = 4 },
+		"dark":               func(c *fakeCamera) { c.brightness, c.noise = 0.15, 2 },
+		"very dark":          func(c *fakeCamera) { c.brightness, c.noise, c.jpegQuality = 0.07, 0.7, 95 },
+		"noisy":              func(c *fakeCamera) { c.noise = 25 },
+		"half in the shadow": func(c *fakeCamera) { c.shadow = 0.8 },
+		"badly compressed":   func(c *fakeCamera) { c.jpegQuality = 12 },
+		"in a corner":        func(c *fakeCamera) { c.codeSize, c.offsetX, c.offsetY = 0.3, 0.3, -0.2 },
+		"small":              func(c *fakeCamera) { c.width, c.height, c.codeSize, c.offsetX = 2000, 900, 0.13, 0.2 },
+		"two million pixels": func(c *fakeCamera) { c.width, c.height, c.codeSize, c.rotation, c.blur = 1600, 1200, 0.4, 12, 1 },
+		"thumbnail":          func(c *fakeCamera) { c.width, c.height, c.codeSize = 320, 300, 0.9 },
+		"in a mirror":        func(c *fakeCamera) { c.mirrored = true },
+		"everything at once": func(c *fakeCamera) {
+			c.rotation, c.tilt, c.blur, c.brightness, c.shadow, c.noise, c.jpegQuality = 17, 12, 2, 0.4, 0.4, 6, 60
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cam := ordinary()
+			cam := defaultCamera()
 			edit(&cam)
-			reads(t, cam.photo(t, c), link)
+			assertDecodesTo(t, cam.takePhoto(t, c), longestTicketLink)
 		})
 	}
 }
 
-// TestWhatACodeSaysDoesNotHideIt: in these codes, found among random tickets, something
+// TestDecode_DataResemblingFinderPattern: in these codes, found among random tickets, something
 // between the corners looks like one more corner.
-func TestWhatACodeSaysDoesNotHideIt(t *testing.T) {
+func TestDecode_DataResemblingFinderPattern(t *testing.T) {
 	for _, ticket := range []string{
 		"GBF2SNTVGHGDHGQCJ2CQSLVLRMDPRGSI6QVKPH7J6MQFYUJLREJDMQ2Q4GFKJB5YWBKSP6QVEKPWQ4RZTSXXOQFGGHRK6PVK",
 		"UXRKVCP7MESTDMZOLBT4PKGTLAVU6LLHIQYZBYDBQVZQ4AFJYO3AUXLC22GKPN5Y2MZYY2OERR36DOXJ4KCT7GGWLEI6FEDJ",
 	} {
 		link := "http://redhen.local/p#" + ticket
-		reads(t, drawn(t, link).PNG(8), link)
+		assertDecodesTo(t, mustEncode(t, link).PNG(8), link)
 	}
 }
 
 // Phones take twelve million pixels and more; a sharper sensor, the same lens.
-func TestALargePhoto(t *testing.T) {
-	small, err := jpeg.Decode(bytes.NewReader(ordinary().photo(t, drawn(t, link))))
+func TestDecode_LargePhoto(t *testing.T) {
+	small, err := jpeg.Decode(bytes.NewReader(defaultCamera().takePhoto(t, mustEncode(t, longestTicketLink))))
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := grayOf(small).enlarged(4)
+	g := toGrayImage(small).upscale(4)
 	large := &image.Gray{Pix: g.pix, Stride: g.width, Rect: image.Rect(0, 0, g.width, g.height)}
-	reads(t, encoded(t, func(w io.Writer) error { return jpeg.Encode(w, large, nil) }), link)
+	assertDecodesTo(t, mustEncodeImage(t, func(w io.Writer) error { return jpeg.Encode(w, large, nil) }), longestTicketLink)
 }
 
-func TestPicturesOfOtherKinds(t *testing.T) {
-	c := drawn(t, link)
+func TestDecode_OtherImageFormats(t *testing.T) {
+	c := mustEncode(t, longestTicketLink)
 	plain, err := png.Decode(bytes.NewReader(c.PNG(4)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	deep := image.NewNRGBA64(plain.Bounds())
-	clearBack := image.NewNRGBA(image.Rect(-5, 9, plain.Bounds().Dx()-5, plain.Bounds().Dy()+9))
-	night := image.NewGray(plain.Bounds())
+	sixteenBit := image.NewNRGBA64(plain.Bounds())
+	transparent := image.NewNRGBA(image.Rect(-5, 9, plain.Bounds().Dx()-5, plain.Bounds().Dy()+9))
+	lightOnDark := image.NewGray(plain.Bounds())
 	for y := range plain.Bounds().Dy() {
 		for x := range plain.Bounds().Dx() {
-			deep.Set(x, y, plain.At(x, y))
+			sixteenBit.Set(x, y, plain.At(x, y))
 			if r, _, _, _ := plain.At(x, y).RGBA(); r == 0 {
-				clearBack.Set(x-5, y+9, color.Black)
-				night.Set(x, y, color.Gray{200})
+				transparent.Set(x-5, y+9, color.Black)
+				lightOnDark.Set(x, y, color.Gray{200})
 			}
 		}
 	}
 	for name, b := range map[string][]byte{
-		"deep PNG":           encoded(t, func(w io.Writer) error { return png.Encode(w, deep) }),
-		"transparent PNG":    encoded(t, func(w io.Writer) error { return png.Encode(w, clearBack) }),
-		"light on dark":      encoded(t, func(w io.Writer) error { return png.Encode(w, night) }),
-		"GIF":                encoded(t, func(w io.Writer) error { return gif.Encode(w, plain, nil) }),
-		"JPEG in colour":     encoded(t, func(w io.Writer) error { return jpeg.Encode(w, deep, nil) }),
+		"deep PNG":           mustEncodeImage(t, func(w io.Writer) error { return png.Encode(w, sixteenBit) }),
+		"transparent PNG":    mustEncodeImage(t, func(w io.Writer) error { return png.Encode(w, transparent) }),
+		"light on dark":      mustEncodeImage(t, func(w io.Writer) error { return png.Encode(w, lightOnDark) }),
+		"GIF":                mustEncodeImage(t, func(w io.Writer) error { return gif.Encode(w, plain, nil) }),
+		"JPEG in colour":     mustEncodeImage(t, func(w io.Writer) error { return jpeg.Encode(w, sixteenBit, nil) }),
 		"one pixel a module": c.PNG(1),
 	} {
-		t.Run(name, func(t *testing.T) { reads(t, b, link) })
+		t.Run(name, func(t *testing.T) { assertDecodesTo(t, b, longestTicketLink) })
 	}
 }
 
-func encoded(t *testing.T, write func(io.Writer) error) []byte {
+func mustEncodeImage(t *testing.T, write func(io.Writer) error) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	if err := write(&b); err != nil {
@@ -227,38 +227,38 @@ func encoded(t *testing.T, write func(io.Writer) error) []byte {
 	return b.Bytes()
 }
 
-// header is a PNG that says it is w by h pixels of 8 or 16 bits, and has none.
-func header(t *testing.T, w, h int, deep bool) []byte {
+// pngWithClaimedSize is a PNG that says it is w by h pixels of 8 or 16 bits, and has none.
+func pngWithClaimedSize(t *testing.T, w, h int, sixteenBit bool) []byte {
 	img := image.Image(image.NewNRGBA(image.Rect(0, 0, 1, 1)))
-	if deep {
+	if sixteenBit {
 		img = image.NewNRGBA64(image.Rect(0, 0, 1, 1))
 	}
-	b := encoded(t, func(out io.Writer) error { return png.Encode(out, img) })
+	b := mustEncodeImage(t, func(out io.Writer) error { return png.Encode(out, img) })
 	copy(b[16:], []byte{byte(w >> 24), byte(w >> 16), byte(w >> 8), byte(w), byte(h >> 24), byte(h >> 16), byte(h >> 8), byte(h)})
-	copy(b[29:], crcOf(b[12:29]))
+	copy(b[29:], crc32Bytes(b[12:29]))
 	return b
 }
 
-func TestDecodeRefuses(t *testing.T) {
-	wall := ordinary()
-	wall.size = 0.0001
-	good := drawn(t, link).PNG(4)
+func TestDecode_RejectsInvalidImages(t *testing.T) {
+	wall := defaultCamera()
+	wall.codeSize = 0.0001
+	good := mustEncode(t, longestTicketLink).PNG(4)
 	for name, tt := range map[string]struct {
 		b    []byte
 		want error
 	}{
 		"nothing":              {nil, ErrFormat},
 		"text":                 {[]byte("hello"), ErrFormat},
-		"a cut JPEG":           {ordinary().photo(t, drawn(t, "x"))[:500], ErrFormat},
+		"a cut JPEG":           {defaultCamera().takePhoto(t, mustEncode(t, "x"))[:500], ErrFormat},
 		"a cut PNG":            {good[:len(good)/2], ErrFormat},
 		"a bitmap":             {[]byte("BM" + strings.Repeat("\x00", 100)), ErrFormat},
-		"a wall":               {wall.photo(t, drawn(t, "x")), ErrNoCode},
-		"one white pixel":      {encoded(t, func(w io.Writer) error { return png.Encode(w, image.NewGray(image.Rect(0, 0, 1, 1))) }), ErrNoCode},
-		"a line":               {encoded(t, func(w io.Writer) error { return png.Encode(w, image.NewGray(image.Rect(0, 0, 5000, 1))) }), ErrNoCode},
-		"many pixels":          {header(t, 10_000, 5_001, false), ErrTooLarge},
-		"very many pixels":     {header(t, 1_000_000, 1_000_000, false), ErrTooLarge},
-		"many deep pixels":     {header(t, 4_000, 4_000, true), ErrTooLarge},
-		"as many as there may": {header(t, 10_000, 5_000, false), ErrFormat}, // their data is missing
+		"a wall":               {wall.takePhoto(t, mustEncode(t, "x")), ErrNoCode},
+		"one white pixel":      {mustEncodeImage(t, func(w io.Writer) error { return png.Encode(w, image.NewGray(image.Rect(0, 0, 1, 1))) }), ErrNoCode},
+		"a line":               {mustEncodeImage(t, func(w io.Writer) error { return png.Encode(w, image.NewGray(image.Rect(0, 0, 5000, 1))) }), ErrNoCode},
+		"many pixels":          {pngWithClaimedSize(t, 10_000, 5_001, false), ErrTooLarge},
+		"very many pixels":     {pngWithClaimedSize(t, 1_000_000, 1_000_000, false), ErrTooLarge},
+		"many deep pixels":     {pngWithClaimedSize(t, 4_000, 4_000, true), ErrTooLarge},
+		"as many as there may": {pngWithClaimedSize(t, 10_000, 5_000, false), ErrFormat}, // their data is missing
 		"many bytes":           {append(bytes.Clone(good), make([]byte, MaxBytes)...), ErrTooLarge},
 	} {
 		if got, err := Decode(bytes.NewReader(tt.b)); !errors.Is(err, tt.want) {
@@ -275,32 +275,32 @@ type brokenReader struct{}
 
 func (brokenReader) Read([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
-func TestShrinkAndStretch(t *testing.T) {
-	g := gray{5, 3, []byte{10, 20, 30, 40, 99, 30, 40, 50, 60, 99, 1, 2, 3, 4, 5}}
-	if got := fmt.Sprint(g.shrunk(2)); got != "{2 1 [25 45]}" {
+func TestGrayImage_Transforms(t *testing.T) {
+	g := grayImage{5, 3, []byte{10, 20, 30, 40, 99, 30, 40, 50, 60, 99, 1, 2, 3, 4, 5}}
+	if got := fmt.Sprint(g.downscale(2)); got != "{2 1 [25 45]}" {
 		t.Errorf("got %s", got)
 	}
-	if got := fmt.Sprint(gray{2, 1, []byte{1, 2}}.enlarged(2)); got != "{4 2 [1 1 2 2 1 1 2 2]}" {
+	if got := fmt.Sprint(grayImage{2, 1, []byte{1, 2}}.upscale(2)); got != "{4 2 [1 1 2 2 1 1 2 2]}" {
 		t.Errorf("got %s", got)
 	}
-	if got := fmt.Sprint(gray{3, 2, []byte{1, 2, 3, 4, 5, 6}}.turned()); got != "{2 3 [4 1 5 2 6 3]}" {
+	if got := fmt.Sprint(grayImage{3, 2, []byte{1, 2, 3, 4, 5, 6}}.rotate90()); got != "{2 3 [4 1 5 2 6 3]}" {
 		t.Errorf("turned: got %s", got)
 	}
-	if got := fmt.Sprint(gray{4, 1, []byte{10, 15, 15, 20}}.stretched().pix); got != "[0 127 127 255]" {
+	if got := fmt.Sprint(grayImage{4, 1, []byte{10, 15, 15, 20}}.stretchContrast().pix); got != "[0 127 127 255]" {
 		t.Errorf("got %s", got)
 	}
-	if got := fmt.Sprint(gray{2, 1, []byte{7, 7}}.stretched().pix); got != "[7 7]" {
+	if got := fmt.Sprint(grayImage{2, 1, []byte{7, 7}}.stretchContrast().pix); got != "[7 7]" {
 		t.Errorf("one tone: got %s", got)
 	}
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add(drawn(f, "http://redhen.local/p#ABC").PNG(1))
-	cam := ordinary()
-	cam.width, cam.height, cam.size = 120, 110, 0.9
-	f.Add(cam.photo(f, drawn(f, "hen")))
+	f.Add(mustEncode(f, "http://redhen.local/p#ABC").PNG(1))
+	cam := defaultCamera()
+	cam.width, cam.height, cam.codeSize = 120, 110, 0.9
+	f.Add(cam.takePhoto(f, mustEncode(f, "hen")))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) > 1<<16 || tooBig(b) {
+		if len(b) > 1<<16 || isTooLargeToFuzz(b) {
 			return
 		}
 		Decode(bytes.NewReader(b)) // must return
@@ -309,7 +309,7 @@ func FuzzDecode(f *testing.F) {
 
 // FuzzFind gets past the picture decoders: any pattern of modules.
 func FuzzFind(f *testing.F) {
-	c := drawn(f, "http://redhen.local/p#ABC")
+	c := mustEncode(f, "http://redhen.local/p#ABC")
 	pix := make([]byte, len(c.black))
 	for i, b := range c.black {
 		if !b {
@@ -322,36 +322,36 @@ func FuzzFind(f *testing.F) {
 		if side == 0 {
 			return
 		}
-		g := newGray(side+8, side+8)
+		g := newGrayImage(side+8, side+8)
 		for i := range g.pix {
 			g.pix[i] = 255
 		}
 		for y := range side {
 			copy(g.pix[(y+4)*g.width+4:], b[y*side:(y+1)*side])
 		}
-		look(g.enlarged(3))
+		decodeAnyBinarizer(g.upscale(3))
 	})
 }
 
-func tooBig(b []byte) bool {
+func isTooLargeToFuzz(b []byte) bool {
 	c, _, err := image.DecodeConfig(bytes.NewReader(b))
 	return err == nil && c.Width*c.Height > 1<<18
 }
 
-func crcOf(b []byte) []byte { return binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(b)) }
+func crc32Bytes(b []byte) []byte { return binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(b)) }
 
 // gozxing weighs every three corners that it finds: without a bound this picture
 // of 0.75 million pixels takes it hours.
-func TestAPictureFullOfCornersEndsSoon(t *testing.T) {
-	corner := []string{"#######", "#.....#", "#.###.#", "#.###.#", "#.###.#", "#.....#", "#######"}
-	g := newGray(1000, 750)
+func TestDecode_TerminatesOnManyFinderPatterns(t *testing.T) {
+	finder := []string{"#######", "#.....#", "#.###.#", "#.###.#", "#.###.#", "#.....#", "#######"}
+	g := newGrayImage(1000, 750)
 	for i := range g.pix {
 		x, y := i%g.width/2%9, i/g.width/2%9
-		if x >= 7 || y >= 7 || corner[y][x] != '#' {
+		if x >= 7 || y >= 7 || finder[y][x] != '#' {
 			g.pix[i] = 255
 		}
 	}
-	if text, err := find(g); !errors.Is(err, ErrNoCode) {
+	if text, err := decodeAnyRotation(g); !errors.Is(err, ErrNoCode) {
 		t.Errorf("got %q, %v", text, err)
 	}
 }

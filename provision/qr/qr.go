@@ -14,8 +14,8 @@ import (
 	"rsc.io/qr/coding"
 )
 
-// quiet is the white border that readers need, in modules (ISO/IEC 18004).
-const quiet = 4
+// quietZone is the white border that readers need, in modules (ISO/IEC 18004).
+const quietZone = 4
 
 // ErrTooLong says that a text does not fit into any QR code.
 var ErrTooLong = errors.New("text is too long for a QR code")
@@ -26,59 +26,59 @@ type Code struct {
 	black []bool // row by row
 }
 
-// Draw encodes text, a link with a ticket in as few modules as it can.
-func Draw(text string) (Code, error) {
-	segments := split(text)
+// Encode encodes text, a link with a ticket in as few modules as it can.
+func Encode(text string) (Code, error) {
+	segments := splitSegments(text)
 	for v := coding.Version(coding.MinVersion); v <= coding.MaxVersion; v++ {
-		if bits(segments, v) <= v.DataBytes(coding.M)*8 {
-			return best(segments, v)
+		if encodedBits(segments, v) <= v.DataBytes(coding.M)*8 {
+			return encodeWithBestMask(segments, v)
 		}
 	}
 	return Code{}, fmt.Errorf("%w: %d bytes", ErrTooLong, len(text))
 }
 
-// split takes the capital letters and digits at the end of text, where a ticket
+// splitSegments takes the capital letters and digits at the end of text, where a ticket
 // stands, for themselves: they need 5½ bits each instead of 8.
-func split(text string) []coding.Encoding {
+func splitSegments(text string) []coding.Encoding {
 	i := len(text)
 	for i > 0 && coding.Alpha(text[i-1:i]).Check() == nil {
 		i--
 	}
-	whole := []coding.Encoding{coding.String(text)}
+	single := []coding.Encoding{coding.String(text)}
 	if i == 0 && text != "" {
 		return []coding.Encoding{coding.Alpha(text)}
 	}
 	parts := []coding.Encoding{coding.String(text[:i]), coding.Alpha(text[i:])}
-	if bits(parts, coding.MaxVersion) < bits(whole, coding.MaxVersion) {
+	if encodedBits(parts, coding.MaxVersion) < encodedBits(single, coding.MaxVersion) {
 		return parts
 	}
-	return whole
+	return single
 }
 
-func bits(segments []coding.Encoding, v coding.Version) (n int) {
+func encodedBits(segments []coding.Encoding, v coding.Version) (n int) {
 	for _, s := range segments {
 		n += s.Bits(v)
 	}
 	return n
 }
 
-// best draws with each of the eight masks and keeps the one that is easiest to read.
-func best(segments []coding.Encoding, v coding.Version) (Code, error) {
+// encodeWithBestMask draws with each of the eight masks and keeps the one that is easiest to read.
+func encodeWithBestMask(segments []coding.Encoding, v coding.Version) (Code, error) {
 	var best Code
 	for mask := range coding.Mask(8) {
 		plan, err := coding.NewPlan(v, coding.M, mask)
 		if err != nil {
 			return Code{}, fmt.Errorf("plan QR code: %w", err)
 		}
-		drawn, err := plan.Encode(segments...)
+		encoded, err := plan.Encode(segments...)
 		if err != nil {
 			return Code{}, fmt.Errorf("draw QR code: %w", err)
 		}
-		c := Code{size: drawn.Size, black: make([]bool, drawn.Size*drawn.Size)}
+		c := Code{size: encoded.Size, black: make([]bool, encoded.Size*encoded.Size)}
 		for i := range c.black {
-			c.black[i] = drawn.Black(i%c.size, i/c.size)
+			c.black[i] = encoded.Black(i%c.size, i/c.size)
 		}
-		if best.size == 0 || c.penalty() < best.penalty() {
+		if best.size == 0 || c.maskPenalty() < best.maskPenalty() {
 			best = c
 		}
 	}
@@ -88,8 +88,8 @@ func best(segments []coding.Encoding, v coding.Version) (Code, error) {
 // Size returns the modules on a side, without the white border.
 func (c Code) Size() int { return c.size }
 
-// Black reports whether the module at column x, row y is black. All outside is white.
-func (c Code) Black(x, y int) bool {
+// IsBlack reports whether the module at column x, row y is black. All outside is white.
+func (c Code) IsBlack(x, y int) bool {
 	return 0 <= x && x < c.size && 0 <= y && y < c.size && c.black[y*c.size+x]
 }
 
@@ -98,17 +98,17 @@ func (c Code) Black(x, y int) bool {
 func (c Code) Terminal() string {
 	const blackOnWhite, reset = "\x1b[38;5;16;48;5;231m", "\x1b[0m\n"
 	var b strings.Builder
-	for y := -quiet; y < c.size+quiet; y += 2 {
+	for y := -quietZone; y < c.size+quietZone; y += 2 {
 		b.WriteString(blackOnWhite)
-		for x := -quiet; x < c.size+quiet; x++ {
-			b.WriteRune(halves(c.Black(x, y), c.Black(x, y+1)))
+		for x := -quietZone; x < c.size+quietZone; x++ {
+			b.WriteRune(halfBlockRune(c.IsBlack(x, y), c.IsBlack(x, y+1)))
 		}
 		b.WriteString(reset)
 	}
 	return b.String()
 }
 
-func halves(top, bottom bool) rune {
+func halfBlockRune(top, bottom bool) rune {
 	switch {
 	case top && bottom:
 		return '█'
@@ -123,17 +123,17 @@ func halves(top, bottom bool) rune {
 // SVG returns a picture without a size of its own, border included: the page says how large it is.
 func (c Code) SVG() []byte {
 	var b bytes.Buffer
-	side := c.size + 2*quiet
+	side := c.size + 2*quietZone
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" shape-rendering="crispEdges">`, side, side)
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="#fff"/><path fill="#000" d="`, side, side)
 	for y := range c.size {
 		for x := 0; x < c.size; x++ {
 			run := 0
-			for c.Black(x+run, y) {
+			for c.IsBlack(x+run, y) {
 				run++
 			}
 			if run > 0 {
-				fmt.Fprintf(&b, "M%d %dh%dv1h-%dz", x+quiet, y+quiet, run, run)
+				fmt.Fprintf(&b, "M%d %dh%dv1h-%dz", x+quietZone, y+quietZone, run, run)
 				x += run
 			}
 		}
@@ -145,11 +145,11 @@ func (c Code) SVG() []byte {
 // PNG returns a picture of scale pixels a module (1 to 32), border included.
 func (c Code) PNG(scale int) []byte {
 	scale = min(max(scale, 1), 32)
-	side := (c.size + 2*quiet) * scale
+	side := (c.size + 2*quietZone) * scale
 	img := image.NewPaletted(image.Rect(0, 0, side, side), color.Palette{color.White, color.Black})
 	for y := range side {
 		for x := range side {
-			if c.Black(x/scale-quiet, y/scale-quiet) {
+			if c.IsBlack(x/scale-quietZone, y/scale-quietZone) {
 				img.Pix[y*img.Stride+x] = 1
 			}
 		}

@@ -11,8 +11,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// FoundBody begins a circle with one box in one house. Signed by the box.
-type FoundBody struct {
+// CreateCircleBody begins a circle with one box in one house. Signed by the box.
+type CreateCircleBody struct {
 	CircleName string            `cbor:"1,keyasint"`
 	Box        ident.BoxID       `cbor:"2,keyasint"`
 	BoxName    string            `cbor:"3,keyasint"`
@@ -37,14 +37,14 @@ type AdmitBody struct {
 	Keeper    ident.AccountID   `cbor:"8,keyasint"`
 	KeeperKey ed25519.PublicKey `cbor:"9,keyasint"` // the one of the keeper's other boxes, if any
 	Time      int64             `cbor:"10,keyasint"`
-	// Gift says that the keeper is the inviter's, until the box names its own (KeepBody).
+	// Gift says that the keeper is the inviter's, until the box names its own (ClaimGiftBody).
 	Gift bool `cbor:"11,keyasint,omitempty"`
 }
 
-// KeepBody gives a box that was admitted as a gift the keeper whom it was made for.
+// ClaimGiftBody gives a box that was admitted as a gift the keeper whom it was made for.
 // The inviter's box agreed to that when it signed the admission. Signed by the box and
 // by the new keeper.
-type KeepBody struct {
+type ClaimGiftBody struct {
 	Circle    ident.CircleID    `cbor:"1,keyasint"`
 	Box       ident.BoxID       `cbor:"2,keyasint"`
 	Rev       uint64            `cbor:"3,keyasint"` // Box.Rev
@@ -73,9 +73,9 @@ type RetireBody struct {
 	Time        int64          `cbor:"5,keyasint"`
 }
 
-// GoneBody takes a box out of the circle by the word of others, as lost (Gone)
-// or as in wrong hands (Stolen). Signed by keepers: see State.NeedsSignatures.
-type GoneBody struct {
+// RemoveBody takes a box out of the circle by the word of others, as lost (Gone)
+// or as in wrong hands (Stolen). Signed by keepers: see State.RemovalThreshold.
+type RemoveBody struct {
 	Circle      ident.CircleID `cbor:"1,keyasint"`
 	Box         ident.BoxID    `cbor:"2,keyasint"`
 	Rev         uint64         `cbor:"3,keyasint"`           // Box.Rev
@@ -83,32 +83,40 @@ type GoneBody struct {
 	Time        int64          `cbor:"5,keyasint"`
 }
 
-// NewNonce draws the nonce of a FoundBody.
+// NewNonce draws the nonce of a CreateCircleBody.
 func NewNonce() (n [16]byte) {
 	rand.Read(n[:]) // never fails (crypto/rand, Go 1.24)
 	return n
 }
 
-// NewFound makes and signs a founding change.
-func NewFound(b FoundBody, box ident.Key) Change { return newChange(Found, b, box) }
+// NewCreateCircle makes and signs a founding change.
+func NewCreateCircle(b CreateCircleBody, box ident.Key) Change {
+	return newChange(KindCreateCircle, b, box)
+}
 
 // NewAdmit makes an admission and signs it with the keys at hand; AddSignature adds the others.
-func NewAdmit(b AdmitBody, keys ...ident.Key) Change { return newChange(Admit, b, keys...) }
+func NewAdmit(b AdmitBody, keys ...ident.Key) Change { return newChange(KindAdmit, b, keys...) }
 
 // NewRename makes a rename and signs it.
-func NewRename(b RenameBody, keys ...ident.Key) Change { return newChange(Rename, b, keys...) }
+func NewRename(b RenameBody, keys ...ident.Key) Change { return newChange(KindRename, b, keys...) }
 
 // NewRetire makes a retirement and signs it.
-func NewRetire(b RetireBody, keys ...ident.Key) Change { return newChange(Retire, b, keys...) }
+func NewRetire(b RetireBody, keys ...ident.Key) Change { return newChange(KindRetire, b, keys...) }
 
-// NewGone says that a box is lost, and signs it.
-func NewGone(b GoneBody, keys ...ident.Key) Change { return newChange(Gone, b, keys...) }
+// NewDeclareLost says that a box is lost, and signs it.
+func NewDeclareLost(b RemoveBody, keys ...ident.Key) Change {
+	return newChange(KindDeclareLost, b, keys...)
+}
 
-// NewKeep gives a gift its keeper, and signs it.
-func NewKeep(b KeepBody, keys ...ident.Key) Change { return newChange(Keep, b, keys...) }
+// NewClaimGift gives a gift its keeper, and signs it.
+func NewClaimGift(b ClaimGiftBody, keys ...ident.Key) Change {
+	return newChange(KindClaimGift, b, keys...)
+}
 
-// NewStolen says that a box is in wrong hands, and signs it.
-func NewStolen(b GoneBody, keys ...ident.Key) Change { return newChange(Stolen, b, keys...) }
+// NewDeclareStolen says that a box is in wrong hands, and signs it.
+func NewDeclareStolen(b RemoveBody, keys ...ident.Key) Change {
+	return newChange(KindDeclareStolen, b, keys...)
+}
 
 func newChange(kind Kind, body any, keys ...ident.Key) Change {
 	c := Change{Kind: kind, Body: wire.MustMarshal(body)}
@@ -121,8 +129,8 @@ func newChange(kind Kind, body any, keys ...ident.Key) Change {
 // AddSignature returns c with key's signature in its place; c itself is not touched.
 // It signs whatever the body says: the caller has read it.
 func AddSignature(c Change, key ident.Key) Change {
-	s := Signature{Key: key.Public(), Sig: key.Sign(c.Kind.purpose(), c.Body)}
-	i, found := slices.BinarySearchFunc(c.Sigs, s, bySigner)
+	s := Signature{Key: key.Public(), Sig: key.Sign(c.Kind.signaturePurpose(), c.Body)}
+	i, found := slices.BinarySearchFunc(c.Sigs, s, compareBySigner)
 	c.Sigs = slices.Clone(c.Sigs)
 	if found {
 		c.Sigs[i] = s
@@ -132,39 +140,45 @@ func AddSignature(c Change, key ident.Key) Change {
 	return c
 }
 
-func bySigner(a, b Signature) int { return bytes.Compare(a.Key, b.Key) }
+func compareBySigner(a, b Signature) int { return bytes.Compare(a.Key, b.Key) }
 
-// SignedBy reports whether c bears a valid signature of key.
-func (c Change) SignedBy(key ed25519.PublicKey) bool {
+// IsSignedBy reports whether c bears a valid signature of key.
+func (c Change) IsSignedBy(key ed25519.PublicKey) bool {
 	return slices.ContainsFunc(c.Sigs, func(s Signature) bool {
-		return bytes.Equal(s.Key, key) && c.verifies(s)
+		return bytes.Equal(s.Key, key) && c.isValidSignature(s)
 	})
 }
 
-func (c Change) verifies(s Signature) bool {
-	return ident.Verify(s.Key, c.Kind.purpose(), c.Body, s.Sig)
+func (c Change) isValidSignature(s Signature) bool {
+	return ident.Verify(s.Key, c.Kind.signaturePurpose(), c.Body, s.Sig)
 }
 
-// FoundBody returns the body of a Found change.
-func (c Change) FoundBody() (FoundBody, error) { return bodyOf[FoundBody](c, Found) }
+// CreateCircleBody returns the body of a Found change.
+func (c Change) CreateCircleBody() (CreateCircleBody, error) {
+	return decodeBodyAs[CreateCircleBody](c, KindCreateCircle)
+}
 
 // AdmitBody returns the body of an Admit change.
-func (c Change) AdmitBody() (AdmitBody, error) { return bodyOf[AdmitBody](c, Admit) }
+func (c Change) AdmitBody() (AdmitBody, error) { return decodeBodyAs[AdmitBody](c, KindAdmit) }
 
 // RenameBody returns the body of a Rename change.
-func (c Change) RenameBody() (RenameBody, error) { return bodyOf[RenameBody](c, Rename) }
+func (c Change) RenameBody() (RenameBody, error) { return decodeBodyAs[RenameBody](c, KindRename) }
 
 // RetireBody returns the body of a Retire change.
-func (c Change) RetireBody() (RetireBody, error) { return bodyOf[RetireBody](c, Retire) }
+func (c Change) RetireBody() (RetireBody, error) { return decodeBodyAs[RetireBody](c, KindRetire) }
 
-// GoneBody returns the body of a Gone or a Stolen change.
-func (c Change) GoneBody() (GoneBody, error) { return bodyOf[GoneBody](c, Gone, Stolen) }
+// RemoveBody returns the body of a Gone or a Stolen change.
+func (c Change) RemoveBody() (RemoveBody, error) {
+	return decodeBodyAs[RemoveBody](c, KindDeclareLost, KindDeclareStolen)
+}
 
-// KeepBody returns the body of a Keep change.
-func (c Change) KeepBody() (KeepBody, error) { return bodyOf[KeepBody](c, Keep) }
+// ClaimGiftBody returns the body of a Keep change.
+func (c Change) ClaimGiftBody() (ClaimGiftBody, error) {
+	return decodeBodyAs[ClaimGiftBody](c, KindClaimGift)
+}
 
-// bodyOf decodes a body and refuses any encoding but the one that we would write.
-func bodyOf[T any](c Change, kinds ...Kind) (T, error) {
+// decodeBodyAs decodes a body and refuses any encoding but the one that we would write.
+func decodeBodyAs[T any](c Change, kinds ...Kind) (T, error) {
 	var b, zero T
 	if !slices.Contains(kinds, c.Kind) {
 		return zero, fmt.Errorf("%w: %s is not %s", ErrMalformed, c.Kind, kinds[0])
@@ -181,57 +195,57 @@ func bodyOf[T any](c Change, kinds ...Kind) (T, error) {
 	return b, nil
 }
 
-// body is what every kind of change knows about itself.
-type body interface {
-	check() error                  // looks at the form alone
-	rule(s *State) (rule, error)   // who must sign in s, or why it cannot apply there
-	apply(s *State, number uint64) // changes s; only after the rule was kept
+// changeBody is what every kind of change knows about itself.
+type changeBody interface {
+	validate() error                                   // looks at the form alone
+	requiredSigners(s *State) (signaturePolicy, error) // who must sign in s, or why it cannot apply there
+	apply(s *State, number uint64)                     // changes s; only after the rule was kept
 }
 
 var (
-	_ body = FoundBody{}
-	_ body = AdmitBody{}
-	_ body = RenameBody{}
-	_ body = RetireBody{}
-	_ body = KeepBody{}
-	_ body = removal{}
+	_ changeBody = CreateCircleBody{}
+	_ changeBody = AdmitBody{}
+	_ changeBody = RenameBody{}
+	_ changeBody = RetireBody{}
+	_ changeBody = ClaimGiftBody{}
+	_ changeBody = boxRemoval{}
 )
 
-// removal is a GoneBody with the status that its change's kind gives.
-type removal struct {
-	GoneBody
+// boxRemoval is a RemoveBody with the status that its change's kind gives.
+type boxRemoval struct {
+	RemoveBody
 	status Status
 }
 
-func (c Change) decode() (body, error) {
+func (c Change) decodeBody() (changeBody, error) {
 	switch c.Kind {
-	case Found:
-		return c.FoundBody()
-	case Admit:
+	case KindCreateCircle:
+		return c.CreateCircleBody()
+	case KindAdmit:
 		return c.AdmitBody()
-	case Rename:
+	case KindRename:
 		return c.RenameBody()
-	case Retire:
+	case KindRetire:
 		return c.RetireBody()
-	case Keep:
-		return c.KeepBody()
-	case Gone:
-		b, err := c.GoneBody()
-		return removal{b, StatusGone}, err
-	case Stolen:
-		b, err := c.GoneBody()
-		return removal{b, StatusStolen}, err
-	case Takeover:
+	case KindClaimGift:
+		return c.ClaimGiftBody()
+	case KindDeclareLost:
+		b, err := c.RemoveBody()
+		return boxRemoval{b, StatusLost}, err
+	case KindDeclareStolen:
+		b, err := c.RemoveBody()
+		return boxRemoval{b, StatusStolen}, err
+	case KindTakeover:
 		return c.TakeoverBody()
-	case Hand, Rekey, Inherit:
-		b, err := c.KeeperBody()
-		return handing{b, c.Kind}, err
-	case Part:
-		return c.PartBody()
-	case Refound:
-		return c.RefoundBody()
-	case Marry:
-		return c.MarryBody()
+	case KindHandover, KindRekey, KindInherit:
+		b, err := c.KeeperChangeBody()
+		return keeperChange{b, c.Kind}, err
+	case KindSplit:
+		return c.SplitBody()
+	case KindBreakaway:
+		return c.BreakawayBody()
+	case KindMergeAdmit:
+		return c.MergeAdmitBody()
 	}
 	return nil, fmt.Errorf("%w: %s", ErrMalformed, c.Kind)
 }

@@ -17,12 +17,12 @@ import (
 	"redhen/provision/wire"
 )
 
-// history makes a valid chain of n random changes among eight people.
-func history(t testing.TB, seed uint64, n int) []Change {
+// randomChain makes a valid chain of n random changes among eight people.
+func randomChain(t testing.TB, seed uint64, n int) []Change {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 1))
-	changes := []Change{NewFound(someone(1).found(), someone(1).box)}
-	s := apply(t, nil, changes[0])
+	changes := []Change{NewCreateCircle(newTestMember(1).createCircleBody(), newTestMember(1).boxKey)}
+	s := mustApply(t, nil, changes[0])
 	for tries := 0; len(changes) < n; tries++ {
 		c := randomChange(r, s)
 		if next, err := s.Apply(c); err == nil {
@@ -35,11 +35,11 @@ func history(t testing.TB, seed uint64, n int) []Change {
 }
 
 func randomChange(r *rand.Rand, s *State) Change {
-	p, q := someone(byte(1+r.IntN(8))), someone(byte(1+r.IntN(8)))
+	p, q := newTestMember(byte(1+r.IntN(8))), newTestMember(byte(1+r.IntN(8)))
 	name := fmt.Sprintf("name %d", r.IntN(40))
 	keepers := func() (keys []ident.Key) {
 		for i := byte(1); i <= 8; i++ {
-			if k := someone(i).keeper; s.MayRemove(k.Public(), p.id()) {
+			if k := newTestMember(i).keeperKey; s.CanSignRemoval(k.Public(), p.boxID()) {
 				keys = append(keys, k)
 			}
 		}
@@ -47,36 +47,36 @@ func randomChange(r *rand.Rand, s *State) Change {
 	}
 	switch r.IntN(12) {
 	case 0:
-		return NewRename(p.rename(s, name), p.box)
+		return NewRename(p.renameBoxBody(s, name), p.boxKey)
 	case 1:
-		return NewRename(p.renameHouse(s, name), p.box)
+		return NewRename(p.renameHouseBody(s, name), p.boxKey)
 	case 2:
-		return NewRetire(p.retire(s), p.box)
+		return NewRetire(p.retireBody(s), p.boxKey)
 	case 3:
-		return NewGone(p.gone(s), keepers()...)
+		return NewDeclareLost(p.removeBody(s), keepers()...)
 	case 10:
-		return NewKeep(p.keep(s), p.box, p.keeper)
+		return NewClaimGift(p.claimGiftBody(s), p.boxKey, p.keeperKey)
 	case 11:
-		return NewAdmit(p.gift(s, q), q.box, p.box)
+		return NewAdmit(p.giftBody(s, q), q.boxKey, p.boxKey)
 	case 4:
 		if r.IntN(8) > 0 {
-			return NewGone(with(p.gone(s), func(b *GoneBody) { b.Replacement = q.id() }), keepers()...)
+			return NewDeclareLost(withEdits(p.removeBody(s), func(b *RemoveBody) { b.Replacement = q.boxID() }), keepers()...)
 		}
-		return NewStolen(p.gone(s), keepers()...)
+		return NewDeclareStolen(p.removeBody(s), keepers()...)
 	}
-	return admission(s, p, q)
+	return newSignedAdmit(s, p, q)
 }
 
-// head replays a chain and returns its head, or the error.
-func head(changes []Change) ([32]byte, error) {
+// replayHead replays a chain and returns its head, or the error.
+func replayHead(changes []Change) ([32]byte, error) {
 	s, err := Replay(changes)
 	return s.Head(), err
 }
 
-func TestReplayIsApplyOneByOne(t *testing.T) {
+func TestReplay_MatchesStepwiseApply(t *testing.T) {
 	for seed := range uint64(4) {
-		changes := history(t, seed, 30)
-		one := apply(t, nil, changes...)
+		changes := randomChain(t, seed, 30)
+		one := mustApply(t, nil, changes...)
 		all, err := Replay(changes)
 		if err != nil || all.Head() != one.Head() || fmt.Sprint(all.Boxes(), all.Houses()) != fmt.Sprint(one.Boxes(), one.Houses()) {
 			t.Fatalf("seed %d: replay and apply differ: %v", seed, err)
@@ -86,16 +86,16 @@ func TestReplayIsApplyOneByOne(t *testing.T) {
 			if h, ok := one.HeadAt(n); !ok || h != s.Head() {
 				t.Fatalf("seed %d: head %d differs", seed, n)
 			}
-			s = apply(t, s, c)
+			s = mustApply(t, s, c)
 		}
 	}
 }
 
 // No change can be left out, moved, repeated or cut off without the head telling.
-func TestNoChainPassesForAnother(t *testing.T) {
+func TestHead_DetectsAlteredChain(t *testing.T) {
 	for seed := range uint64(5) {
-		changes := history(t, seed, 12)
-		want, err := head(changes)
+		changes := randomChain(t, seed, 12)
+		want, err := replayHead(changes)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -111,11 +111,11 @@ func TestNoChainPassesForAnother(t *testing.T) {
 				others[fmt.Sprint("swapped with ", j)] = swapped
 			}
 			for name, other := range others {
-				if got, err := head(other); err == nil && got == want {
+				if got, err := replayHead(other); err == nil && got == want {
 					t.Fatalf("seed %d: change %d %s gives the same head", seed, i, name)
 				}
 			}
-			if _, err := head(others["twice"]); err == nil {
+			if _, err := replayHead(others["twice"]); err == nil {
 				t.Fatalf("seed %d: change %d applied twice", seed, i)
 			}
 		}
@@ -124,9 +124,9 @@ func TestNoChainPassesForAnother(t *testing.T) {
 
 // An old change never applies again, whatever happened since: what was signed
 // once is done once, though signatures do not cover the position.
-func TestNoChangeAppliesAgainLater(t *testing.T) {
+func TestApply_RejectsReplayedChange(t *testing.T) {
 	for seed := range uint64(5) {
-		changes := history(t, seed, 30)
+		changes := randomChain(t, seed, 30)
 		s, err := Replay(changes)
 		if err != nil {
 			t.Fatal(err)
@@ -141,21 +141,21 @@ func TestNoChangeAppliesAgainLater(t *testing.T) {
 
 // Two bodies signed for one departure: the unused one must not remove the box
 // once it is back.
-func TestASpareSignatureIsWorthNothingAfterTheReturn(t *testing.T) {
-	a, b := someone(1), someone(2)
-	s := circle(t, 2)
-	spare := NewGone(with(b.gone(s), func(g *GoneBody) { g.Time++ }), a.keeper)
-	spareAdmit := NewAdmit(with(b.admit(s, a), func(x *AdmitBody) { x.Rev, x.Time = 0, 9 }), a.box, b.box)
-	s = apply(t, s, NewGone(b.gone(s), a.keeper))
-	refused(t, s, spare, ErrNotActive)
-	refused(t, s, spareAdmit, ErrOutdated)
-	s = apply(t, s, admission(s, b, a))
-	refused(t, s, spare, ErrOutdated)
+func TestApply_RejectsUnusedRemovalAfterRejoin(t *testing.T) {
+	a, b := newTestMember(1), newTestMember(2)
+	s := newTestCircle(t, 2)
+	unused := NewDeclareLost(withEdits(b.removeBody(s), func(g *RemoveBody) { g.Time++ }), a.keeperKey)
+	unusedAdmit := NewAdmit(withEdits(b.admitBody(s, a), func(x *AdmitBody) { x.Rev, x.Time = 0, 9 }), a.boxKey, b.boxKey)
+	s = mustApply(t, s, NewDeclareLost(b.removeBody(s), a.keeperKey))
+	assertRejected(t, s, unused, ErrNotActive)
+	assertRejected(t, s, unusedAdmit, ErrStaleRevision)
+	s = mustApply(t, s, newSignedAdmit(s, b, a))
+	assertRejected(t, s, unused, ErrStaleRevision)
 }
 
 // Flip every byte of every encoded change: each is refused.
-func TestNoByteOfAChangeCanBeForged(t *testing.T) {
-	changes := everyKind(t)
+func TestApply_RejectsTamperedBytes(t *testing.T) {
+	changes := levelOneChain(t)
 	var s *State
 	for i, c := range changes {
 		b := Encode(c)
@@ -175,51 +175,51 @@ func TestNoByteOfAChangeCanBeForged(t *testing.T) {
 				t.Fatalf("change %d cut at %d of %d accepted", i, n, len(b))
 			}
 		}
-		s = apply(t, s, c)
+		s = mustApply(t, s, c)
 	}
 }
 
 // States share their past; a branch must not write into its sibling.
-func TestBranchesDoNotTouchEachOther(t *testing.T) {
-	a := someone(1)
-	s := circle(t, 3)
-	one := apply(t, s, NewRename(a.rename(s, "one"), a.box))
+func TestState_IsImmutable(t *testing.T) {
+	a := newTestMember(1)
+	s := newTestCircle(t, 3)
+	one := mustApply(t, s, NewRename(a.renameBoxBody(s, "one"), a.boxKey))
 	oneHead := one.Head()
-	two := apply(t, s, NewRename(a.rename(s, "two"), a.box), NewRename(a.renameHouse(s, "three"), a.box))
-	if one.Head() != oneHead || a.current(one).Name != "one" || a.current(two).Name != "two" || a.current(s).Name != "box 1" {
+	two := mustApply(t, s, NewRename(a.renameBoxBody(s, "two"), a.boxKey), NewRename(a.renameHouseBody(s, "three"), a.boxKey))
+	if one.Head() != oneHead || a.boxIn(one).Name != "one" || a.boxIn(two).Name != "two" || a.boxIn(s).Name != "box 1" {
 		t.Error("one branch changed another")
 	}
-	box := a.current(s)
+	box := a.boxIn(s)
 	box.KeeperKey[0] ^= 1
-	key, _ := s.KeeperKey(a.account())
+	key, _ := s.KeeperKey(a.accountID())
 	key[0] ^= 1
 	for _, b := range s.Boxes() {
 		b.KeeperKey[0] ^= 1
 	}
-	if !a.current(s).KeeperKey.Equal(a.keeper.Public()) {
+	if !a.boxIn(s).KeeperKey.Equal(a.keeperKey.Public()) {
 		t.Error("a caller can write into the state")
 	}
 }
 
-func TestCompare(t *testing.T) {
-	a := someone(1)
-	s := circle(t, 2)
-	longer := apply(t, s, NewRename(a.rename(s, "one"), a.box))
-	fork := apply(t, s, NewRename(a.rename(s, "two"), a.box))
-	other := apply(t, nil, NewFound(with(a.found(), func(b *FoundBody) { b.Nonce[0]++ }), a.box))
+func TestCompare_ClassifiesChains(t *testing.T) {
+	a := newTestMember(1)
+	s := newTestCircle(t, 2)
+	longer := mustApply(t, s, NewRename(a.renameBoxBody(s, "one"), a.boxKey))
+	fork := mustApply(t, s, NewRename(a.renameBoxBody(s, "two"), a.boxKey))
+	other := mustApply(t, nil, NewCreateCircle(withEdits(a.createCircleBody(), func(b *CreateCircleBody) { b.Nonce[0]++ }), a.boxKey))
 	for _, tt := range []struct {
 		mine, theirs *State
-		want, byHead Relation
+		want, byHead ChainRelation
 	}{
-		{nil, nil, Same, Same},
-		{s, s, Same, Same},
-		{nil, s, Older, Longer},
-		{s, nil, Newer, Newer},
-		{s, longer, Older, Longer},
-		{longer, s, Newer, Newer},
-		{longer, fork, Forked, Forked},
-		{s, other, Forked, Forked},
-		{other, s, Forked, Longer},
+		{nil, nil, ChainSame, ChainSame},
+		{s, s, ChainSame, ChainSame},
+		{nil, s, ChainOlder, ChainOtherLonger},
+		{s, nil, ChainNewer, ChainNewer},
+		{s, longer, ChainOlder, ChainOtherLonger},
+		{longer, s, ChainNewer, ChainNewer},
+		{longer, fork, ChainForked, ChainForked},
+		{s, other, ChainForked, ChainForked},
+		{other, s, ChainForked, ChainOtherLonger},
 	} {
 		if got := Compare(tt.mine, tt.theirs); got != tt.want {
 			t.Errorf("%d and %d changes: got %s, want %s", tt.mine.Len(), tt.theirs.Len(), got, tt.want)
@@ -228,70 +228,70 @@ func TestCompare(t *testing.T) {
 			t.Errorf("by head, %d and %d changes: got %s, want %s", tt.mine.Len(), tt.theirs.Len(), got, tt.byHead)
 		}
 	}
-	if got := s.CompareHead(-1, [32]byte{}); got != Forked {
+	if got := s.CompareHead(-1, [32]byte{}); got != ChainForked {
 		t.Errorf("negative length: got %s", got)
 	}
 }
 
-// extends checks that a suffix leads to the whole, and nothing shorter does.
-func extends(t *testing.T, s *State, suffix []Change, whole *State) {
+// assertExtends checks that a suffix leads to the whole, and nothing shorter does.
+func assertExtends(t *testing.T, s *State, suffix []Change, want *State) {
 	t.Helper()
-	got, err := s.Extend(suffix, whole.Head())
-	if err != nil || got.Head() != whole.Head() {
+	got, err := s.Extend(suffix, want.Head())
+	if err != nil || got.Head() != want.Head() {
 		t.Fatalf("the last %d: %v", len(suffix), err)
 	}
 	if len(suffix) == 0 {
 		return
 	}
-	if _, err := s.Extend(suffix[:len(suffix)-1], whole.Head()); !errors.Is(err, ErrFork) {
+	if _, err := s.Extend(suffix[:len(suffix)-1], want.Head()); !errors.Is(err, ErrFork) {
 		t.Fatalf("the last %d, one short: got %v", len(suffix), err)
 	}
 }
 
-func TestExtend(t *testing.T) {
-	changes := history(t, 5, 30)
-	whole, err := Replay(changes)
+func TestExtend_VerifiesSuffix(t *testing.T) {
+	changes := randomChain(t, 5, 30)
+	full, err := Replay(changes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var before *State
 	for n := range len(changes) + 1 {
 		if n > 0 {
-			before = apply(t, before, changes[n-1])
+			before = mustApply(t, before, changes[n-1])
 		}
 		if n%4 == 0 || n > len(changes)-3 {
-			extends(t, before, changes[n:], whole)
+			assertExtends(t, before, changes[n:], full)
 		}
 	}
-	s := circle(t, 2)
-	fork := apply(t, s, NewRename(someone(1).rename(s, "one"), someone(1).box))
-	mine := apply(t, s, NewRename(someone(2).rename(s, "two"), someone(2).box))
-	suffix := []Change{NewRename(someone(1).renameHouse(s, "Oak Street"), someone(1).box)}
-	theirs := apply(t, fork, suffix...)
+	s := newTestCircle(t, 2)
+	fork := mustApply(t, s, NewRename(newTestMember(1).renameBoxBody(s, "one"), newTestMember(1).boxKey))
+	mine := mustApply(t, s, NewRename(newTestMember(2).renameBoxBody(s, "two"), newTestMember(2).boxKey))
+	suffix := []Change{NewRename(newTestMember(1).renameHouseBody(s, "Oak Street"), newTestMember(1).boxKey)}
+	theirs := mustApply(t, fork, suffix...)
 	if _, err := mine.Extend(suffix, theirs.Head()); !errors.Is(err, ErrFork) {
 		t.Errorf("a suffix of a fork that applies: got %v", err)
 	}
-	if _, err := mine.Extend(make([]Change, MaxSuffix+1), theirs.Head()); !errors.Is(err, ErrMalformed) {
+	if _, err := mine.Extend(make([]Change, MaxSuffixLen+1), theirs.Head()); !errors.Is(err, ErrMalformed) {
 		t.Errorf("a suffix too long: got %v", err)
 	}
 }
 
-func TestDecodeRefuses(t *testing.T) {
-	good := NewFound(someone(1).found(), someone(1).box)
+func TestDecode_RejectsMalformedChanges(t *testing.T) {
+	good := NewCreateCircle(newTestMember(1).createCircleBody(), newTestMember(1).boxKey)
 	edit := func(f func(*Change)) []byte {
 		c := good
 		c.Sigs = slices.Clone(c.Sigs)
 		f(&c)
 		return Encode(c)
 	}
-	two := AddSignature(good, someone(2).box)
+	two := AddSignature(good, newTestMember(2).boxKey)
 	loose := wire.MustMarshal(map[int]any{1: 1, 2: good.Body, 3: good.Sigs, 4: 0})
 	for name, b := range map[string][]byte{
 		"nothing":              nil,
 		"unknown field":        loose,
 		"kind 0":               edit(func(c *Change) { c.Kind = 0 }),
 		"kind 7":               edit(func(c *Change) { c.Kind = 7 }),
-		"another kind":         edit(func(c *Change) { c.Kind = Admit }),
+		"another kind":         edit(func(c *Change) { c.Kind = KindAdmit }),
 		"no body":              edit(func(c *Change) { c.Body = nil }),
 		"body with more":       edit(func(c *Change) { c.Body = append(slices.Clone(c.Body), 0) }),
 		"no signature":         edit(func(c *Change) { c.Sigs = nil }),
@@ -299,7 +299,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"long signature":       edit(func(c *Change) { c.Sigs[0].Sig = append(slices.Clone(c.Sigs[0].Sig), 0) }),
 		"a signature twice":    edit(func(c *Change) { c.Sigs = append(c.Sigs, c.Sigs[0]) }),
 		"signatures unordered": edit(func(c *Change) { c.Sigs = []Signature{two.Sigs[1], two.Sigs[0]} }),
-		"too many signatures":  edit(func(c *Change) { *c = signedOften(good) }),
+		"too many signatures":  edit(func(c *Change) { *c = withTooManySignatures(good) }),
 		"a long body":          edit(func(c *Change) { c.Body = make([]byte, MaxChangeSize+1) }),
 		"too long":             make([]byte, MaxChangeSize+1),
 	} {
@@ -312,30 +312,30 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 }
 
-func signedOften(c Change) Change {
+func withTooManySignatures(c Change) Change {
 	for i := range byte(MaxSignatures + 1) {
-		c = AddSignature(c, keyOf(50+i))
+		c = AddSignature(c, testKey(50+i))
 	}
 	return c
 }
 
 // A body has one encoding: the same values in a longer form are refused, though
 // the signature is good.
-func TestABodyHasOneEncoding(t *testing.T) {
-	a := someone(1)
-	s := circle(t, 2)
-	body := NewRetire(a.retire(s)).Body
+func TestApply_RejectsNonCanonicalBody(t *testing.T) {
+	a := newTestMember(1)
+	s := newTestCircle(t, 2)
+	body := NewRetire(a.retireBody(s)).Body
 	long := bytes.Replace(body, []byte{0x03, 0x01, 0x05}, []byte{0x03, 0x18, 0x01, 0x05}, 1)
 	if len(long) != len(body)+1 {
 		t.Fatal("the test no longer finds the field")
 	}
-	refused(t, s, AddSignature(Change{Kind: Retire, Body: long}, a.box), ErrMalformed)
+	assertRejected(t, s, AddSignature(Change{Kind: KindRetire, Body: long}, a.boxKey), ErrMalformed)
 }
 
 // What a name is, and which names are equal, must not change with a newer Go or
 // x/text while boxes of two versions work together. When this fails after an
 // update, characters were added: the new rule needs a format level.
-func TestNameRulesHaveNotMoved(t *testing.T) {
+func TestNameRules_AreStableAcrossUnicodeVersions(t *testing.T) {
 	h := sha256.New()
 	for r := rune(0); r <= unicode.MaxRune; r++ {
 		if unicode.IsPrint(r) {
@@ -349,14 +349,14 @@ func TestNameRulesHaveNotMoved(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	for _, c := range everyKind(f) {
+	for _, c := range levelOneChain(f) {
 		f.Add(Encode(c))
 	}
-	s, one, heir := circle(f, 3), someone(1), someone(9)
-	f.Add(Encode(NewHand(one.to(s, heir), one.keeper, heir.keeper)))
-	f.Add(Encode(NewRekey(one.to(s, one.withKey(heir.keeper)), one.box, heir.keeper, someone(2).keeper)))
-	f.Add(Encode(NewInherit(one.to(s, heir), heir.keeper)))
-	f.Add(Encode(parting(s, true, []byte{2, 3}, 2, 3)))
+	s, one, heir := newTestCircle(f, 3), newTestMember(1), newTestMember(9)
+	f.Add(Encode(NewHandover(one.keeperChangeBody(s, heir), one.keeperKey, heir.keeperKey)))
+	f.Add(Encode(NewRekey(one.keeperChangeBody(s, one.withKeeperKey(heir.keeperKey)), one.boxKey, heir.keeperKey, newTestMember(2).keeperKey)))
+	f.Add(Encode(NewInherit(one.keeperChangeBody(s, heir), heir.keeperKey)))
+	f.Add(Encode(newSignedSplit(s, true, []byte{2, 3}, 2, 3)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := Decode(b)
 		if err != nil {
@@ -370,7 +370,7 @@ func FuzzDecode(f *testing.F) {
 		if err == nil && (next.Len() != s.Len()+1 || next.Head() == before) {
 			t.Error("an applied change left no trace")
 		}
-		if _, missing, err := s.Gather(c); err == nil && missing < 0 {
+		if _, missing, err := s.MergeSignatures(c); err == nil && missing < 0 {
 			t.Error("fewer than none missing")
 		}
 		if s.Head() != before {
@@ -380,7 +380,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func BenchmarkReplay(b *testing.B) {
-	changes := history(b, 1, 100)
+	changes := randomChain(b, 1, 100)
 	for b.Loop() {
 		if _, err := Replay(changes); err != nil {
 			b.Fatal(err)

@@ -16,54 +16,54 @@ import (
 // State is what a chain of changes adds up to. It never changes, so it may be
 // shared. A nil *State is the empty chain.
 type State struct {
-	circle ident.CircleID
-	former []ident.CircleID // those that it went away from
-	name   string
-	era    uint64     // takeovers and refoundings so far
-	heads  [][32]byte // heads[n] is the head after n changes; heads[0] is zero
-	boxes  map[ident.BoxID]Box
-	houses map[ident.HouseID]House // Boxes unset
+	circle        ident.CircleID
+	formerCircles []ident.CircleID // those that it went away from
+	name          string
+	era           uint64     // takeovers and refoundings so far
+	heads         [][32]byte // heads[n] is the head after n changes; heads[0] is zero
+	boxes         map[ident.BoxID]Box
+	houses        map[ident.HouseID]House // Boxes unset
 }
 
 // Box is one box that is or was a member.
 type Box struct {
-	ID          ident.BoxID
-	Name        string
-	House       ident.HouseID
-	Keeper      ident.AccountID
-	KeeperKey   ed25519.PublicKey
-	Gift        bool        // Keeper is the inviter's, until the box names its own
-	Inviter     ident.BoxID // empty: the founder
-	Since       int64       // when it was admitted last, Unix milliseconds by the joiner's clock
-	Status      Status
-	OwnChoice   bool        // it has parted by the signature of its own keeper
-	Until       int64       // when it left, 0 while active
-	Replacement ident.BoxID // the box that took its place, empty: none
-	Rev         uint64      // number of the change that gave it this Status; changes count from 1
-	NameRev     uint64      // number of the change that gave it this Name
-	Handed      uint64      // number of the last Hand, Rekey or Inherit since it was admitted; 0: none
-	Former      []string    // names that it had before, the last one first, at most maxFormer
+	ID              ident.BoxID
+	Name            string
+	House           ident.HouseID
+	Keeper          ident.AccountID
+	KeeperKey       ed25519.PublicKey
+	Gift            bool        // Keeper is the inviter's, until the box names its own
+	Inviter         ident.BoxID // empty: the founder
+	AdmittedAt      int64       // when it was admitted last, Unix milliseconds by the joiner's clock
+	Status          Status
+	LeftVoluntarily bool        // it has parted by the signature of its own keeper
+	Until           int64       // when it left, 0 while active
+	Replacement     ident.BoxID // the box that took its place, empty: none
+	Rev             uint64      // number of the change that gave it this Status; changes count from 1
+	NameRev         uint64      // number of the change that gave it this Name
+	KeeperChangeRev uint64      // number of the last Hand, Rekey or Inherit since it was admitted; 0: none
+	FormerNames     []string    // names that it had before, the last one first, at most maxFormerNames
 }
 
 // House is a house that has or had boxes of the circle.
 type House struct {
-	ID      ident.HouseID
-	Name    string
-	NameRev uint64        // number of the change that gave it this Name
-	Boxes   []ident.BoxID // active ones, ascending
-	Former  []string      // as a box's
+	ID          ident.HouseID
+	Name        string
+	NameRev     uint64        // number of the change that gave it this Name
+	Boxes       []ident.BoxID // active ones, ascending
+	FormerNames []string      // as a box's
 }
 
-// maxFormer bounds the names that a box or a house is remembered by.
-const maxFormer = 4
+// maxFormerNames bounds the names that a box or a house is remembered by.
+const maxFormerNames = 4
 
-// formerly returns the former names of what was called old and is called name now.
-func formerly(former []string, old, name string) []string {
+// updateFormerNames returns the former names of what was called old and is called name now.
+func updateFormerNames(former []string, old, name string) []string {
 	list := slices.DeleteFunc(append([]string{old}, former...), func(n string) bool { return n == "" || n == name })
 	if len(list) == 0 {
 		return nil
 	}
-	return list[:min(len(list), maxFormer)]
+	return list[:min(len(list), maxFormerNames)]
 }
 
 // Replay verifies a whole chain. An empty one gives a nil State.
@@ -89,37 +89,37 @@ func (s *State) applyAll(changes []Change) (*State, error) {
 
 // apply may leave s half changed only when it panics: it verifies first.
 func (s *State) apply(c Change) error {
-	b, err := c.checked()
+	b, err := c.decodeAndValidate()
 	if err != nil {
 		return err
 	}
-	r, err := b.rule(s)
+	r, err := b.requiredSigners(s)
 	if err != nil {
 		return err
 	}
-	if err := s.hasRoom(r.departure); err != nil {
+	if err := s.checkCapacity(r.isDeparture); err != nil {
 		return err
 	}
-	if err := r.keptBy(c); err != nil {
+	if err := r.verifySignatures(c); err != nil {
 		return err
 	}
 	encoded := Encode(c)
-	s.circle = cmp.Or(c.Begins(), s.circle)
+	s.circle = cmp.Or(c.CreatedCircleID(), s.circle)
 	head := s.Head()
 	s.heads = append(s.heads, sha256.Sum256(append(head[:], encoded...)))
 	b.apply(s, uint64(s.Len()))
 	return nil
 }
 
-// hasRoom keeps the end of a chain for departures, so that nobody can fill it
+// checkCapacity keeps the end of a chain for departures, so that nobody can fill it
 // with renames and admissions and become irremovable.
-func (s *State) hasRoom(departure bool) error {
+func (s *State) checkCapacity(departure bool) error {
 	limit := MaxChanges
 	if !departure {
-		limit -= reserved
+		limit -= reservedForDepartures
 	}
 	if s.Len() >= limit {
-		return fmt.Errorf("%w: %d changes", ErrFull, s.Len())
+		return fmt.Errorf("%w: %d changes", ErrCircleFull, s.Len())
 	}
 	return nil
 }
@@ -185,11 +185,11 @@ func (s *State) Box(id ident.BoxID) (Box, bool) {
 	return b, ok
 }
 
-// Active reports whether the box is a member. It is the circle's only allow-list.
-func (s *State) Active(id ident.BoxID) bool { return s != nil && s.boxes[id].Status == StatusActive }
+// IsActive reports whether the box is a member. It is the circle's only allow-list.
+func (s *State) IsActive(id ident.BoxID) bool { return s != nil && s.boxes[id].Status == StatusActive }
 
-// active yields the members in no order.
-func (s *State) active() iter.Seq[Box] {
+// activeBoxes yields the members in no order.
+func (s *State) activeBoxes() iter.Seq[Box] {
 	return func(yield func(Box) bool) {
 		if s == nil {
 			return
@@ -207,23 +207,23 @@ func (s *State) Boxes() []Box {
 	if s == nil {
 		return nil
 	}
-	return sorted(maps.Values(s.boxes))
+	return sortedBoxes(maps.Values(s.boxes))
 }
 
 // Members returns the active boxes, ascending by ID.
-func (s *State) Members() []Box { return sorted(s.active()) }
+func (s *State) Members() []Box { return sortedBoxes(s.activeBoxes()) }
 
-// LastShutOut returns the number of the last change by which a box was called stolen or has parted; 0: none was.
-func (s *State) LastShutOut() (rev uint64) {
+// LastLockoutRev returns the number of the last change by which a box was called stolen or has parted; 0: none was.
+func (s *State) LastLockoutRev() (rev uint64) {
 	for _, b := range s.Boxes() {
-		if b.Status.ShutOut() {
+		if b.Status.IsLockedOut() {
 			rev = max(rev, b.Rev)
 		}
 	}
 	return rev
 }
 
-func sorted(boxes iter.Seq[Box]) []Box {
+func sortedBoxes(boxes iter.Seq[Box]) []Box {
 	all := slices.SortedFunc(boxes, func(a, b Box) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	for i := range all {
 		all[i].KeeperKey = slices.Clone(all[i].KeeperKey)
@@ -237,7 +237,7 @@ func (s *State) House(id ident.HouseID) (House, bool) {
 		return House{}, false
 	}
 	h, ok := s.houses[id]
-	for b := range s.active() {
+	for b := range s.activeBoxes() {
 		if b.House == id {
 			h.Boxes = append(h.Boxes, b.ID)
 		}
@@ -263,14 +263,14 @@ func (s *State) Houses() []House {
 
 // KeeperKey returns the key of an account that keeps an active box.
 func (s *State) KeeperKey(a ident.AccountID) (ed25519.PublicKey, bool) {
-	key, ok := s.keepers()[a]
+	key, ok := s.keeperKeys()[a]
 	return slices.Clone(key), ok
 }
 
-// keepers returns the keepers of active boxes with their keys, which are distinct.
-func (s *State) keepers() map[ident.AccountID]ed25519.PublicKey {
+// keeperKeys returns the keepers of active boxes with their keys, which are distinct.
+func (s *State) keeperKeys() map[ident.AccountID]ed25519.PublicKey {
 	keys := map[ident.AccountID]ed25519.PublicKey{}
-	for b := range s.active() {
+	for b := range s.activeBoxes() {
 		keys[b.Keeper] = b.KeeperKey
 	}
 	return keys

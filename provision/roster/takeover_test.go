@@ -8,64 +8,64 @@ import (
 	"redhen/provision/ident"
 )
 
-// takeover is p's word that it goes on without others.
-func (p person) takeover(s *State, others ...person) TakeoverBody {
-	b := TakeoverBody{Circle: s.Circle(), Box: p.id(), Era: s.Era() + 1, Head: s.Head(), Time: 9}
-	for _, o := range others {
-		b.Lost = append(b.Lost, Lost{o.id(), o.current(s).Rev})
+// takeoverBody is p's word that it goes on without others.
+func (p testMember) takeoverBody(s *State, lost ...testMember) TakeoverBody {
+	b := TakeoverBody{Circle: s.Circle(), Box: p.boxID(), Era: s.Era() + 1, Head: s.Head(), Time: 9}
+	for _, o := range lost {
+		b.LostBoxes = append(b.LostBoxes, BoxRevision{o.boxID(), o.boxIn(s).Rev})
 	}
-	slices.SortFunc(b.Lost, func(x, y Lost) int { return strings.Compare(string(x.Box), string(y.Box)) })
+	slices.SortFunc(b.LostBoxes, func(x, y BoxRevision) int { return strings.Compare(string(x.Box), string(y.Box)) })
 	return b
 }
 
-func TestATakeoverGoesOnWithoutTheLost(t *testing.T) {
-	a, b, c := someone(1), someone(2), someone(3)
-	s := apply(t, circle(t, 3), NewTakeover(a.takeover(circle(t, 3), b, c), a.box, a.keeper))
-	if s.Era() != 1 || !s.Active(a.id()) || s.Active(b.id()) || s.Active(c.id()) {
+func TestTakeover_RemovesLostBoxes(t *testing.T) {
+	a, b, c := newTestMember(1), newTestMember(2), newTestMember(3)
+	s := mustApply(t, newTestCircle(t, 3), NewTakeover(a.takeoverBody(newTestCircle(t, 3), b, c), a.boxKey, a.keeperKey))
+	if s.Era() != 1 || !s.IsActive(a.boxID()) || s.IsActive(b.boxID()) || s.IsActive(c.boxID()) {
 		t.Errorf("era %d, members %v", s.Era(), s.Members())
 	}
-	if got := b.current(s); got.Status != StatusGone || got.Until != 9 || got.Rev != uint64(s.Len()) {
+	if got := b.boxIn(s); got.Status != StatusLost || got.Until != 9 || got.Rev != uint64(s.Len()) {
 		t.Errorf("the lost box: %+v", got)
 	}
-	back := apply(t, s, admission(s, b, a))
-	if !back.Active(b.id()) || back.Era() != 1 {
+	back := mustApply(t, s, newSignedAdmit(s, b, a))
+	if !back.IsActive(b.boxID()) || back.Era() != 1 {
 		t.Error("a box that was taken for lost cannot come home")
 	}
-	again := apply(t, back, NewTakeover(a.takeover(back, b), a.box, a.keeper))
+	again := mustApply(t, back, NewTakeover(a.takeoverBody(back, b), a.boxKey, a.keeperKey))
 	if again.Era() != 2 {
 		t.Errorf("era %d after two takeovers", again.Era())
 	}
 }
 
-func TestTakeoverRefuses(t *testing.T) {
-	a, b, c := someone(1), someone(2), someone(3)
-	s := circle(t, 3)
-	later := apply(t, s, NewRename(c.rename(s, "another name"), c.box))
-	taken := func(edit func(*TakeoverBody)) Change {
-		return NewTakeover(with(a.takeover(s, b), edit), a.box, a.keeper)
+func TestTakeover_RejectsInvalidChanges(t *testing.T) {
+	a, b, c := newTestMember(1), newTestMember(2), newTestMember(3)
+	s := newTestCircle(t, 3)
+	later := mustApply(t, s, NewRename(c.renameBoxBody(s, "another name"), c.boxKey))
+	editedTakeover := func(edit func(*TakeoverBody)) Change {
+		return NewTakeover(withEdits(a.takeoverBody(s, b), edit), a.boxKey, a.keeperKey)
 	}
 	for name, tt := range map[string]struct {
 		s    *State
 		c    Change
 		want error
 	}{
-		"without the keeper":      {s, NewTakeover(a.takeover(s, b), a.box), ErrSignature},
-		"without the box":         {s, NewTakeover(a.takeover(s, b), a.keeper), ErrSignature},
-		"another keeper signs":    {s, NewTakeover(a.takeover(s, b), a.box, c.keeper), ErrSignature},
-		"a lost keeper signs":     {s, NewTakeover(a.takeover(s, b), a.box, b.keeper), ErrSignature},
-		"another box signs":       {s, NewTakeover(a.takeover(s, b), c.box, a.keeper), ErrSignature},
-		"by a stranger":           {s, NewTakeover(someone(9).takeover(s, b), someone(9).box, someone(9).keeper), ErrNotActive},
-		"of itself":               {s, NewTakeover(a.takeover(s, a, b), a.box, a.keeper), ErrMalformed},
-		"of nobody":               {s, taken(func(b *TakeoverBody) { b.Lost = nil }), ErrMalformed},
-		"of one box twice":        {s, taken(func(b *TakeoverBody) { b.Lost = append(b.Lost, b.Lost[0]) }), ErrMalformed},
-		"of a stranger":           {s, NewTakeover(a.takeover(s, someone(9)), a.box, a.keeper), ErrUnknown},
-		"of no box":               {s, taken(func(b *TakeoverBody) { b.Lost[0].Box = "x" }), ErrMalformed},
-		"of an earlier standing":  {s, taken(func(b *TakeoverBody) { b.Lost[0].Rev++ }), ErrOutdated},
-		"of another circle":       {s, taken(func(b *TakeoverBody) { b.Circle = ident.CircleID(strings.Repeat("0", 32)) }), ErrCircle},
-		"two eras at once":        {s, taken(func(b *TakeoverBody) { b.Era = 2 }), ErrOutdated},
-		"elsewhere in the chain":  {later, NewTakeover(a.takeover(s, b), a.box, a.keeper), ErrOutdated},
-		"a time out of all minds": {s, taken(func(b *TakeoverBody) { b.Time = -1 }), ErrMalformed},
+		"without the keeper":      {s, NewTakeover(a.takeoverBody(s, b), a.boxKey), ErrBadSignature},
+		"without the box":         {s, NewTakeover(a.takeoverBody(s, b), a.keeperKey), ErrBadSignature},
+		"another keeper signs":    {s, NewTakeover(a.takeoverBody(s, b), a.boxKey, c.keeperKey), ErrBadSignature},
+		"a lost keeper signs":     {s, NewTakeover(a.takeoverBody(s, b), a.boxKey, b.keeperKey), ErrBadSignature},
+		"another box signs":       {s, NewTakeover(a.takeoverBody(s, b), c.boxKey, a.keeperKey), ErrBadSignature},
+		"by a stranger":           {s, NewTakeover(newTestMember(9).takeoverBody(s, b), newTestMember(9).boxKey, newTestMember(9).keeperKey), ErrNotActive},
+		"of itself":               {s, NewTakeover(a.takeoverBody(s, a, b), a.boxKey, a.keeperKey), ErrMalformed},
+		"of nobody":               {s, editedTakeover(func(b *TakeoverBody) { b.LostBoxes = nil }), ErrMalformed},
+		"of one box twice":        {s, editedTakeover(func(b *TakeoverBody) { b.LostBoxes = append(b.LostBoxes, b.LostBoxes[0]) }), ErrMalformed},
+		"of a stranger":           {s, NewTakeover(a.takeoverBody(s, newTestMember(9)), a.boxKey, a.keeperKey), ErrUnknownBoxOrHouse},
+		"of no box":               {s, editedTakeover(func(b *TakeoverBody) { b.LostBoxes[0].Box = "x" }), ErrMalformed},
+		"of an earlier standing":  {s, editedTakeover(func(b *TakeoverBody) { b.LostBoxes[0].Rev++ }), ErrStaleRevision},
+		"of another circle":       {s, editedTakeover(func(b *TakeoverBody) { b.Circle = ident.CircleID(strings.Repeat("0", 32)) }), ErrWrongCircle},
+		"two eras at once":        {s, editedTakeover(func(b *TakeoverBody) { b.Era = 2 }), ErrStaleRevision},
+		"elsewhere in the chain":  {later, NewTakeover(a.takeoverBody(s, b), a.boxKey, a.keeperKey), ErrStaleRevision},
+		"a time out of all minds": {s, editedTakeover(func(b *TakeoverBody) { b.Time = -1 }), ErrMalformed},
 	} {
-		t.Run(name, func(t *testing.T) { refused(t, tt.s, tt.c, tt.want) })
+		t.Run(name, func(t *testing.T) { assertRejected(t, tt.s, tt.c, tt.want) })
 	}
 }

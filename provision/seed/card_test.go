@@ -10,114 +10,114 @@ import (
 	"testing"
 )
 
-var errPower = errors.New("no power")
+var errPowerCut = errors.New("no power")
 
-// machine is a card and a store whose power goes at a chosen operation. What was
+// fakeDevice is a card and a store whose power goes at a chosen operation. What was
 // written and not synced may be on the card, by sector, or not.
-type machine struct {
-	files  map[string]*memFile
-	stored []byte
-	cutAt  int // operation that does not happen any more; 0: never
-	ops    int
-	dead   error
-	locked bool   // write-protected card
-	bad    string // a file that cannot be opened; "." for the folder itself
-	rng    *rand.Rand
+type fakeDevice struct {
+	files          map[string]*memFile
+	stored         []byte
+	powerCutAtOp   int // operation that does not happen any more; 0: never
+	writeOps       int
+	powerErr       error
+	writeProtected bool   // write-protected card
+	unreadableFile string // a file that cannot be opened; "." for the folder itself
+	rng            *rand.Rand
 }
 
-type memFile struct{ now, durable []byte }
+type memFile struct{ current, durable []byte }
 
-func newMachine(files map[string]string) *machine {
-	m := &machine{files: map[string]*memFile{}, rng: rand.New(rand.NewPCG(1, 2))}
+func newFakeDevice(files map[string]string) *fakeDevice {
+	m := &fakeDevice{files: map[string]*memFile{}, rng: rand.New(rand.NewPCG(1, 2))}
 	for name, content := range files {
-		m.files[name] = &memFile{now: []byte(content), durable: []byte(content)}
+		m.files[name] = &memFile{current: []byte(content), durable: []byte(content)}
 	}
 	return m
 }
 
-// step counts a write; it fails once the power is gone.
-func (m *machine) step() error {
-	m.ops++
-	if m.cutAt > 0 && m.ops >= m.cutAt {
-		m.dead = errPower
+// countWrite counts a write; it fails once the power is gone.
+func (m *fakeDevice) countWrite() error {
+	m.writeOps++
+	if m.powerCutAtOp > 0 && m.writeOps >= m.powerCutAtOp {
+		m.powerErr = errPowerCut
 	}
-	return m.dead
+	return m.powerErr
 }
 
 // restart makes of each file what a power cut may leave.
-func (m *machine) restart() {
-	m.dead, m.cutAt, m.ops = nil, 0, 0
+func (m *fakeDevice) restart() {
+	m.powerErr, m.powerCutAtOp, m.writeOps = nil, 0, 0
 	for _, f := range m.files {
-		f.now = torn(m.rng, f.durable, f.now)
-		f.durable = slices.Clone(f.now)
+		f.current = tornWrite(m.rng, f.durable, f.current)
+		f.durable = slices.Clone(f.current)
 	}
 }
 
-// torn takes each sector from before or after, and the length from either.
-func torn(rng *rand.Rand, before, after []byte) []byte {
+// tornWrite takes each sector from before or after, and the length from either.
+func tornWrite(rng *rand.Rand, before, after []byte) []byte {
 	size := len(before)
 	if rng.IntN(2) == 0 {
 		size = len(after)
 	}
 	out := make([]byte, size)
-	for at := 0; at < size; at += sector {
+	for at := 0; at < size; at += sectorSize {
 		from := before
 		if rng.IntN(2) == 0 && at < len(after) || at >= len(before) {
 			from = after
 		}
 		if at < len(from) {
-			copy(out[at:min(at+sector, size)], from[at:])
+			copy(out[at:min(at+sectorSize, size)], from[at:])
 		}
 	}
 	return out
 }
 
-func (m *machine) snapshot() map[string]string {
+func (m *fakeDevice) snapshot() map[string]string {
 	all := map[string]string{}
 	for name, f := range m.files {
-		all[name] = string(f.now)
+		all[name] = string(f.current)
 	}
 	return all
 }
 
-func (m *machine) Names() ([]string, error) {
-	if m.bad == "." {
+func (m *fakeDevice) ListFiles() ([]string, error) {
+	if m.unreadableFile == "." {
 		return nil, fs.ErrInvalid
 	}
-	return slices.Sorted(maps.Keys(m.files)), m.dead
+	return slices.Sorted(maps.Keys(m.files)), m.powerErr
 }
 
-func (m *machine) Open(name string) (File, error) {
+func (m *fakeDevice) Open(name string) (File, error) {
 	f, ok := m.files[name]
 	if !ok {
 		return nil, fs.ErrNotExist
 	}
-	if m.bad == name {
+	if m.unreadableFile == name {
 		return nil, fs.ErrInvalid
 	}
-	return &memHandle{m, f}, m.dead
+	return &memHandle{m, f}, m.powerErr
 }
 
-func (m *machine) Remove(name string) error {
-	if m.locked {
+func (m *fakeDevice) Remove(name string) error {
+	if m.writeProtected {
 		return fs.ErrPermission
 	}
-	if err := m.step(); err != nil {
+	if err := m.countWrite(); err != nil {
 		return err
 	}
 	delete(m.files, name)
 	return nil
 }
 
-func (m *machine) Load() ([]byte, error) {
+func (m *fakeDevice) Load() ([]byte, error) {
 	if m.stored == nil {
 		return nil, fs.ErrNotExist
 	}
-	return slices.Clone(m.stored), m.dead
+	return slices.Clone(m.stored), m.powerErr
 }
 
-func (m *machine) Save(b []byte) error {
-	if err := m.step(); err != nil {
+func (m *fakeDevice) Save(b []byte) error {
+	if err := m.countWrite(); err != nil {
 		return err
 	}
 	m.stored = slices.Clone(b)
@@ -125,15 +125,15 @@ func (m *machine) Save(b []byte) error {
 }
 
 type memHandle struct {
-	m *machine
-	f *memFile
+	device *fakeDevice
+	file   *memFile
 }
 
 func (h *memHandle) ReadAt(b []byte, at int64) (int, error) {
-	if at >= int64(len(h.f.now)) {
+	if at >= int64(len(h.file.current)) {
 		return 0, io.EOF
 	}
-	n := copy(b, h.f.now[at:])
+	n := copy(b, h.file.current[at:])
 	if n < len(b) {
 		return n, io.EOF
 	}
@@ -141,46 +141,46 @@ func (h *memHandle) ReadAt(b []byte, at int64) (int, error) {
 }
 
 func (h *memHandle) WriteAt(b []byte, at int64) (int, error) {
-	if h.m.locked {
+	if h.device.writeProtected {
 		return 0, fs.ErrPermission
 	}
-	err := h.m.step()
-	if err == nil || h.m.ops == h.m.cutAt { // the cut comes in the middle of this write
-		if grow := int(at) + len(b) - len(h.f.now); grow > 0 {
-			h.f.now = append(slices.Clone(h.f.now), make([]byte, grow)...)
+	err := h.device.countWrite()
+	if err == nil || h.device.writeOps == h.device.powerCutAtOp { // the cut comes in the middle of this write
+		if grow := int(at) + len(b) - len(h.file.current); grow > 0 {
+			h.file.current = append(slices.Clone(h.file.current), make([]byte, grow)...)
 		}
-		h.f.now = slices.Clone(h.f.now)
-		copy(h.f.now[at:], b)
+		h.file.current = slices.Clone(h.file.current)
+		copy(h.file.current[at:], b)
 	}
 	return len(b), err
 }
 
 func (h *memHandle) Truncate(size int64) error {
-	if err := h.m.step(); err != nil {
+	if err := h.device.countWrite(); err != nil {
 		return err
 	}
-	h.f.now = slices.Clone(h.f.now[:size])
+	h.file.current = slices.Clone(h.file.current[:size])
 	return nil
 }
 
 func (h *memHandle) Sync() error {
-	if err := h.m.step(); err != nil {
+	if err := h.device.countWrite(); err != nil {
 		return err
 	}
-	h.f.durable = slices.Clone(h.f.now)
+	h.file.durable = slices.Clone(h.file.current)
 	return nil
 }
 
-func (h *memHandle) Size() (int64, error) { return int64(len(h.f.now)), h.m.dead }
+func (h *memHandle) Size() (int64, error) { return int64(len(h.file.current)), h.device.powerErr }
 func (h *memHandle) Close() error         { return nil }
 
-// mustImport imports without a cut, and wipes as a box in a circle does.
-func mustImport(t *testing.T, m *machine) Result {
+// mustImportAndWipe imports without a cut, and wipes as a box in a circle does.
+func mustImportAndWipe(t *testing.T, m *fakeDevice) ImportResult {
 	t.Helper()
 	r, err := Import(m, m)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Problems = append(r.Problems, Wipe(m, m, false)...)
+	r.Problems = append(r.Problems, WipeSecrets(m, m, false)...)
 	return r
 }

@@ -13,64 +13,64 @@ import (
 // (init formats cloudinit and cloudinit-rpi; shapes seen in its customization
 // generator of 1.8 to 2.0.11) and as the cloud-init manual allows them.
 
-func readMetaData(b []byte, p *problems) (s Seed) {
-	root := openYAML(b, p)
-	if v, ok := root.value("local-hostname"); ok {
-		p.text(v.Line, "local-hostname", v.Value, hostName, &s.Box)
+func readMetaData(b []byte, p *problemList) (s Seed) {
+	root := parseYAML(b, p)
+	if v, ok := root.getScalar("local-hostname"); ok {
+		p.parseField(v.Line, "local-hostname", v.Value, boxNameFromHostname, &s.BoxName)
 	}
 	return s
 }
 
-func readUserData(b []byte, p *problems) (s Seed) {
-	root := openYAML(b, p)
+func readUserData(b []byte, p *problemList) (s Seed) {
+	root := parseYAML(b, p)
 	for _, key := range []string{"hostname", "fqdn"} {
-		if v, ok := root.value(key); ok && s.Box == "" {
-			p.text(v.Line, key, v.Value, hostName, &s.Box)
+		if v, ok := root.getScalar(key); ok && s.BoxName == "" {
+			p.parseField(v.Line, key, v.Value, boxNameFromHostname, &s.BoxName)
 		}
 	}
-	if v, ok := root.value("timezone"); ok {
-		p.text(v.Line, "timezone", v.Value, checkZone, &s.TimeZone)
+	if v, ok := root.getScalar("timezone"); ok {
+		p.parseField(v.Line, "timezone", v.Value, checkTimeZone, &s.TimeZone)
 	}
 	users, _ := root.get("users")
-	list := users.items()
+	list := users.sequenceItems()
 	if one, ok := root.get("user"); ok { // as Imager writes it from 2.0.10 on
 		list = append([]yamlNode{one}, list...)
 	}
 	for _, u := range list {
-		name, ok := u.value("name")
+		name, ok := u.getScalar("name")
 		if !ok {
 			continue // "default", or a group
 		}
-		p.text(name.Line, "name", name.Value, checkLogin, &s.Keeper)
+		p.parseField(name.Line, "name", name.Value, checkLogin, &s.KeeperLogin)
 		if pw, ok := u.get("passwd"); ok {
-			p.note(Problem{Line: pw.Line, Code: FirstLogin})
+			p.add(Problem{Line: pw.Line, Code: CodePasswordHashIgnored})
 		}
 		break // the first one keeps the box
 	}
 	return s
 }
 
-func readNetworkConfig(b []byte, p *problems) (s Seed) {
-	root := openYAML(b, p)
+func readNetworkConfig(b []byte, p *problemList) (s Seed) {
+	root := parseYAML(b, p)
 	if inner, ok := root.get("network"); ok {
 		root = inner
 	}
 	ethernets, _ := root.get("ethernets")
-	for _, dev := range ethernets.pairs() {
-		if a, ok := dev.node.get("addresses"); ok {
-			p.note(Problem{Line: a.Line, Code: FixedAddress})
+	for _, dev := range ethernets.mappingPairs() {
+		if a, ok := dev.value.get("addresses"); ok {
+			p.add(Problem{Line: a.Line, Code: CodeStaticAddressIgnored})
 		}
 	}
 	wifis, _ := root.get("wifis")
-	for _, dev := range wifis.pairs() {
+	for _, dev := range wifis.mappingPairs() {
 		country := ""
-		if v, ok := dev.node.value("regulatory-domain"); ok {
-			p.text(v.Line, "regulatory-domain", v.Value, checkCountry, &country)
+		if v, ok := dev.value.getScalar("regulatory-domain"); ok {
+			p.parseField(v.Line, "regulatory-domain", v.Value, checkCountry, &country)
 		}
-		aps, _ := dev.node.get("access-points")
-		for n, ap := range aps.pairs() {
+		aps, _ := dev.value.get("access-points")
+		for n, ap := range aps.mappingPairs() {
 			if n == 4*MaxNetworks {
-				p.broken(Problem{Line: ap.key.Line, Code: ManyNetworks, N: n})
+				p.addLostSetting(Problem{Line: ap.key.Line, Code: CodeTooManyNetworks, N: n})
 				break
 			}
 			if w, ok := readAccessPoint(ap, b, p); ok {
@@ -85,27 +85,27 @@ func readNetworkConfig(b []byte, p *problems) (s Seed) {
 	return s
 }
 
-func readAccessPoint(ap yamlPair, source []byte, p *problems) (w Wifi, ok bool) {
+func readAccessPoint(ap yamlPair, source []byte, p *problemList) (w Wifi, ok bool) {
 	line := ap.key.Line
-	if !p.text(line, "access-points", ssidBytes(ap.key, source), checkSSID, &w.SSID) {
+	if !p.parseField(line, "access-points", ssidBytes(ap.key, source), checkSSID, &w.SSID) {
 		return w, false
 	}
-	auth, _ := ap.node.get("auth")
-	if m, ok := auth.value("key-management"); ok && !slices.Contains([]string{"none", "psk", "sae", "owe"}, m.Value) {
-		p.broken(Problem{Line: m.Line, Network: w.SSID, Code: UserName})
+	auth, _ := ap.value.get("auth")
+	if m, ok := auth.getScalar("key-management"); ok && !slices.Contains([]string{"none", "psk", "sae", "owe"}, m.Value) {
+		p.addLostSetting(Problem{Line: m.Line, Network: w.SSID, Code: CodeEnterpriseWifi})
 		return w, false
 	}
-	key, ok := ap.node.value("password")
+	key, ok := ap.value.getScalar("password")
 	if !ok {
-		key, _ = auth.value("password")
+		key, _ = auth.getScalar("password")
 	}
 	if key.Node != nil {
-		if wrong := w.setKey(key.Value); wrong != "" {
-			p.broken(Problem{Line: key.Line, Network: w.SSID, Code: wrong})
+		if code := w.setPassword(key.Value); code != "" {
+			p.addLostSetting(Problem{Line: key.Line, Network: w.SSID, Code: code})
 			return w, false
 		}
 	}
-	if h, ok := ap.node.value("hidden"); ok {
+	if h, ok := ap.value.getScalar("hidden"); ok {
 		w.Hidden, _ = strconv.ParseBool(h.Value)
 	}
 	return w, true
@@ -114,7 +114,7 @@ func readAccessPoint(ap yamlPair, source []byte, p *problems) (w Wifi, ok bool) 
 // ssidBytes returns an SSID as the bytes that are on the air. Imager writes each
 // byte beyond ASCII as \xHH in a quoted key, which YAML reads as a code point.
 func ssidBytes(key yamlNode, source []byte) string {
-	if key.Style&yaml.DoubleQuotedStyle == 0 || !strings.Contains(lineOf(source, key.Line), `\x`) {
+	if key.Style&yaml.DoubleQuotedStyle == 0 || !strings.Contains(lineAt(source, key.Line), `\x`) {
 		return key.Value
 	}
 	var b []byte
@@ -127,7 +127,7 @@ func ssidBytes(key yamlNode, source []byte) string {
 	return string(b)
 }
 
-func lineOf(b []byte, n int) string {
+func lineAt(b []byte, n int) string {
 	for line := range strings.Lines(string(b)) {
 		if n--; n == 0 {
 			return line
@@ -136,20 +136,20 @@ func lineOf(b []byte, n int) string {
 	return ""
 }
 
-// hostName reads a host name as the name of a box: its first label.
-func hostName(s string) (string, Code) {
+// boxNameFromHostname reads a host name as the name of a box: its first label.
+func boxNameFromHostname(s string) (string, ProblemCode) {
 	s, _, _ = strings.Cut(s, ".")
 	return checkName(s)
 }
 
-// text reads a text by its rule, as tomlTable.text does.
-func (p *problems) text(line int, field, value string, check func(string) (string, Code), to *string) bool {
+// parseField reads a text by its rule, as tomlTable.text does.
+func (p *problemList) parseField(line int, field, value string, check func(string) (string, ProblemCode), to *string) bool {
 	if value == "" {
 		return false
 	}
-	v, wrong := check(value)
-	if wrong != "" {
-		p.broken(Problem{Line: line, Field: field, Code: wrong})
+	v, code := check(value)
+	if code != "" {
+		p.addLostSetting(Problem{Line: line, Field: field, Code: code})
 		return false
 	}
 	*to = v
@@ -161,16 +161,16 @@ func (p *problems) text(line int, field, value string, check func(string) (strin
 // such as 1234 or "yes" stays a text, and nothing expands aliases.
 type yamlNode struct{ *yaml.Node }
 
-type yamlPair struct{ key, node yamlNode }
+type yamlPair struct{ key, value yamlNode }
 
-func openYAML(b []byte, p *problems) yamlNode {
+func parseYAML(b []byte, p *problemList) yamlNode {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(b, &doc); err != nil {
 		line := 0
 		if m := regexp.MustCompile(`line (\d+)`).FindStringSubmatch(err.Error()); m != nil {
 			line, _ = strconv.Atoi(m[1])
 		}
-		p.broken(Problem{Line: line, Code: BadRest})
+		p.addLostSetting(Problem{Line: line, Code: CodeInvalidYAML})
 		return yamlNode{}
 	}
 	if len(doc.Content) == 0 {
@@ -178,7 +178,7 @@ func openYAML(b []byte, p *problems) yamlNode {
 	}
 	root := yamlNode{doc.Content[0]}
 	if root.Kind != yaml.MappingNode {
-		p.broken(Problem{Line: root.Line, Code: Foreign})
+		p.addLostSetting(Problem{Line: root.Line, Code: CodeUnrelatedYAML})
 		return yamlNode{}
 	}
 	return root
@@ -186,16 +186,16 @@ func openYAML(b []byte, p *problems) yamlNode {
 
 // get returns the value of a key; of a key that stands twice, the last one.
 func (n yamlNode) get(key string) (v yamlNode, ok bool) {
-	for _, pair := range n.pairs() {
+	for _, pair := range n.mappingPairs() {
 		if pair.key.Value == key {
-			v, ok = pair.node, true
+			v, ok = pair.value, true
 		}
 	}
 	return v, ok
 }
 
-// value is get for a single value.
-func (n yamlNode) value(key string) (yamlNode, bool) {
+// getScalar is get for a single value.
+func (n yamlNode) getScalar(key string) (yamlNode, bool) {
 	v, ok := n.get(key)
 	if !ok || v.Kind != yaml.ScalarNode || v.Tag == "!!null" {
 		return yamlNode{}, false
@@ -203,7 +203,7 @@ func (n yamlNode) value(key string) (yamlNode, bool) {
 	return v, true
 }
 
-func (n yamlNode) pairs() (all []yamlPair) {
+func (n yamlNode) mappingPairs() (all []yamlPair) {
 	if n.Node == nil || n.Kind != yaml.MappingNode {
 		return nil
 	}
@@ -215,7 +215,7 @@ func (n yamlNode) pairs() (all []yamlPair) {
 	return all
 }
 
-func (n yamlNode) items() (all []yamlNode) {
+func (n yamlNode) sequenceItems() (all []yamlNode) {
 	if n.Node == nil || n.Kind != yaml.SequenceNode {
 		return nil
 	}

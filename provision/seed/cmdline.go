@@ -20,41 +20,41 @@ func cmdlineCountry(b []byte) string {
 	return ""
 }
 
-// readCmdline takes the country from the command line where nothing else names one.
-func (im *importer) readCmdline() {
-	name := im.cmdline()
+// readCmdlineCountry takes the country from the command line where nothing else names one.
+func (im *importer) readCmdlineCountry() {
+	name := im.cmdlineFileName()
 	if name == "" || im.result.Seed.Country != "" {
 		return
 	}
-	if b, _, err := readFile(im.card, name); err == nil {
+	if b, _, err := readCardFile(im.card, name); err == nil {
 		im.result.Seed.Country = cmdlineCountry(b)
 	}
 }
 
-// fixCmdline gives the command line the newline at its end that Imager takes away
+// restoreCmdlineNewline gives the command line the newline at its end that Imager takes away
 // and that the tools which switch between two systems look for. It only appends one
 // byte: a torn write leaves a line that starts the box as before.
-func (im *importer) fixCmdline() {
-	name := im.cmdline()
+func (im *importer) restoreCmdlineNewline() {
+	name := im.cmdlineFileName()
 	if name == "" {
 		return
 	}
-	b, size, err := readFile(im.card, name)
-	if err != nil || size == 0 || size > MaxFile || bytes.HasSuffix(b, []byte("\n")) {
+	b, size, err := readCardFile(im.card, name)
+	if err != nil || size == 0 || size > MaxFileSize || bytes.HasSuffix(b, []byte("\n")) {
 		return
 	}
 	h, err := im.card.Open(name)
 	if err == nil {
 		defer h.Close()
-		err = writeSync(h, []byte("\n"), size)
+		err = writeAndSync(h, []byte("\n"), size)
 	}
 	if err != nil {
-		im.problem(Problem{File: name, Code: NoLineEnd})
+		im.addProblems(Problem{File: name, Code: CodeCmdlineRepairFailed})
 	}
 }
 
-func (im *importer) cmdline() string {
-	for _, name := range im.names {
+func (im *importer) cmdlineFileName() string {
+	for _, name := range im.fileNames {
 		if strings.EqualFold(name, cmdlineFile) {
 			return name
 		}

@@ -9,14 +9,14 @@ import (
 	"redhen/provision/atomicfile"
 )
 
-// Dir is a mounted FAT partition, or any folder, as a Folder. Links that lead out of
+// DirVolume is a mounted FAT partition, or any folder, as a Folder. Links that lead out of
 // it are not followed.
-type Dir string
+type DirVolume string
 
-var _ Folder = Dir("")
+var _ Volume = DirVolume("")
 
-// Names implements Folder.
-func (d Dir) Names() (names []string, err error) {
+// ListFiles implements Folder.
+func (d DirVolume) ListFiles() (names []string, err error) {
 	entries, err := os.ReadDir(string(d))
 	for _, e := range entries {
 		if e.Type().IsRegular() {
@@ -27,7 +27,7 @@ func (d Dir) Names() (names []string, err error) {
 }
 
 // Open implements Folder. A card that is write-protected is opened for reading.
-func (d Dir) Open(name string) (File, error) {
+func (d DirVolume) Open(name string) (File, error) {
 	root, err := os.OpenRoot(string(d))
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (d Dir) Open(name string) (File, error) {
 }
 
 // Remove implements Folder.
-func (d Dir) Remove(name string) error {
+func (d DirVolume) Remove(name string) error {
 	root, err := os.OpenRoot(string(d))
 	if err != nil {
 		return err
@@ -73,13 +73,13 @@ func (f dirFile) Size() (int64, error) {
 	return st.Size(), nil
 }
 
-// Path is a Store: a file that only its owner can read.
-type Path string
+// FileStore is a Store: a file that only its owner can read.
+type FileStore string
 
-var _ Store = Path("")
+var _ Store = FileStore("")
 
 // Load implements Store.
-func (p Path) Load() ([]byte, error) { return atomicfile.Kept(string(p), 4*MaxFile) }
+func (p FileStore) Load() ([]byte, error) { return atomicfile.ReadWithBackup(string(p), 4*MaxFileSize) }
 
 // Save implements Store.
-func (p Path) Save(content []byte) error { return atomicfile.Keep(string(p), content) }
+func (p FileStore) Save(content []byte) error { return atomicfile.WriteWithBackup(string(p), content) }

@@ -13,20 +13,20 @@ import (
 	"redhen/provision/testtier"
 )
 
-const pmk = "0123456789abcdef0123456789ABCDEF0123456789abcdef0123456789abcdef"
+const testPMK = "0123456789abcdef0123456789ABCDEF0123456789abcdef0123456789abcdef"
 
-func TestRenderIsReadBack(t *testing.T) {
-	s := gift(t)
-	s.Circle, s.Reset = "The Four", Reset{Wanted: true, Password: "p\"\\\x7fssword"}
-	got, problems := ParseRedhen(Render(s))
+func TestEncodeTOML_RoundTrips(t *testing.T) {
+	s := testGiftSeed(t)
+	s.CircleName, s.PasswordReset = "The Four", PasswordReset{Requested: true, NewPassword: "p\"\\\x7fssword"}
+	got, problems := ParseRedhenTOML(EncodeTOML(s))
 	if !got.Equal(s) || len(problems) != 0 {
-		t.Errorf("got\n%s\n%v\nwant\n%s", Render(got), problems, Render(s))
+		t.Errorf("got\n%s\n%v\nwant\n%s", EncodeTOML(got), problems, EncodeTOML(s))
 	}
 }
 
-func TestSecretsAreNotPrinted(t *testing.T) {
-	s := gift(t)
-	s.Reset.Password = "a new password"
+func TestSecret_IsRedactedByFmt(t *testing.T) {
+	s := testGiftSeed(t)
+	s.PasswordReset.NewPassword = "a new password"
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%d"} {
 		out := fmt.Sprintf(verb, s)
 		for _, secret := range []string{string(s.Ticket), "the first password", "correct horse", strings.Repeat("0a", 32), "a new password", "636f7272656374"} {
@@ -38,56 +38,56 @@ func TestSecretsAreNotPrinted(t *testing.T) {
 }
 
 // One way that cannot be read costs neither the others nor the ticket.
-func TestWays(t *testing.T) {
-	good := gift(t).Ways[0].String()
+func TestRoutes_SkipInvalidEntries(t *testing.T) {
+	good := testGiftSeed(t).Routes[0].String()
 	for _, c := range []struct {
 		list     string
 		n        int
 		problems int
 	}{
 		{`["` + good + `"]`, 1, 0},
-		{`["nobody@203.0.113.7:4717", "` + good + `", "` + string(someBox(t)) + `", 7]`, 1, 3},
-		{`["` + string(someBox(t)) + `@[fe80::1%eth0]:4717", "` + string(someBox(t)) + `@203.0.113.7:0"]`, 0, 2},
+		{`["nobody@203.0.113.7:4717", "` + good + `", "` + string(testBoxID(t)) + `", 7]`, 1, 3},
+		{`["` + string(testBoxID(t)) + `@[fe80::1%eth0]:4717", "` + string(testBoxID(t)) + `@203.0.113.7:0"]`, 0, 2},
 		{`"` + good + `"`, 0, 1},
-		{`["` + strings.Repeat(good+`", "`, MaxWays) + good + `"]`, MaxWays, 1},
+		{`["` + strings.Repeat(good+`", "`, MaxRoutes) + good + `"]`, MaxRoutes, 1},
 	} {
-		s, problems := ParseRedhen([]byte("house = \"Mill Lane\"\nways = " + c.list + "\n"))
-		if len(s.Ways) != c.n || len(problems) != c.problems || s.House == "" {
-			t.Errorf("%s: %v, %v", c.list, s.Ways, problems)
+		s, problems := ParseRedhenTOML([]byte("house = \"Mill Lane\"\nways = " + c.list + "\n"))
+		if len(s.Routes) != c.n || len(problems) != c.problems || s.HouseName == "" {
+			t.Errorf("%s: %v, %v", c.list, s.Routes, problems)
 		}
 	}
-	older := gift(t)
-	if got := (Seed{Ticket: "another"}).Over(older); len(got.Ways) != 0 {
-		t.Errorf("another ticket has the ways of the old one: %v", got.Ways)
+	older := testGiftSeed(t)
+	if got := (Seed{Ticket: "another"}).MergeOver(older); len(got.Routes) != 0 {
+		t.Errorf("another ticket has the ways of the old one: %v", got.Routes)
 	}
 }
 
-func TestWifiKeys(t *testing.T) {
+func TestWifi_ValidatesPassword(t *testing.T) {
 	for in, want := range map[string]Wifi{
 		"":                      {},
 		"eight888":              {Passphrase: "eight888"},
 		strings.Repeat("x", 63): {Passphrase: Secret(strings.Repeat("x", 63))},
 		"Füße-Füße":             {Passphrase: "Füße-Füße"},
-		pmk:                     {PMK: Secret(strings.ToLower(pmk))},
+		testPMK:                 {PMK: Secret(strings.ToLower(testPMK))},
 	} {
 		var w Wifi
-		if wrong := w.setKey(in); wrong != "" || w != want {
-			t.Errorf("%q: %v, %s", in, w == want, wrong)
+		if code := w.setPassword(in); code != "" || w != want {
+			t.Errorf("%q: %v, %s", in, w == want, code)
 		}
 	}
 	for _, in := range []string{"short", strings.Repeat("x", 64), "tab\tabcdefg", "\xff\xff\xff\xff\xff\xff\xff\xff"} {
-		if wrong := new(Wifi).setKey(in); wrong == "" {
+		if code := new(Wifi).setPassword(in); code == "" {
 			t.Errorf("%q accepted", in)
 		}
 	}
 }
 
-func TestNewWifi(t *testing.T) {
-	if w, wrong := NewWifi("Attic", "eight888", "gb"); wrong != "" || w != (Wifi{SSID: "Attic", Passphrase: "eight888", Country: "GB"}) {
-		t.Errorf("got %q %q, %s", w.SSID, w.Country, wrong)
+func TestNewWifi_ValidatesFields(t *testing.T) {
+	if w, invalid := NewWifi("Attic", "eight888", "gb"); invalid != "" || w != (Wifi{SSID: "Attic", Passphrase: "eight888", Country: "GB"}) {
+		t.Errorf("got %q %q, %s", w.SSID, w.Country, invalid)
 	}
 	for _, c := range [][3]string{{"", "eight888", ""}, {"Attic", "short", ""}, {"Attic", "", "Germany"}} {
-		if w, wrong := NewWifi(c[0], c[1], c[2]); wrong == "" || w != (Wifi{}) {
+		if w, invalid := NewWifi(c[0], c[1], c[2]); invalid == "" || w != (Wifi{}) {
 			t.Errorf("%q accepted", c)
 		}
 	}
@@ -95,69 +95,69 @@ func TestNewWifi(t *testing.T) {
 
 // The box's own network has a name that only its password decides, and a password that
 // every phone can type.
-func TestSetupNetwork(t *testing.T) {
-	a := Seed{Setup: NewSetup()}
-	if _, wrong := checkSetup(string(a.Setup)); wrong != "" || a.Setup == NewSetup() {
-		t.Errorf("drawn %q: %s", string(a.Setup), wrong)
+func TestHotspot_SSIDAndPassword(t *testing.T) {
+	a := Seed{HotspotPassword: NewHotspotPassword()}
+	if _, code := checkHotspotPassword(string(a.HotspotPassword)); code != "" || a.HotspotPassword == NewHotspotPassword() {
+		t.Errorf("drawn %q: %s", string(a.HotspotPassword), code)
 	}
-	if got := (Seed{Setup: "hens23cluck"}).SetupName(); got != "redhen-B9A7" && len(got) != len("redhen-B9A7") {
+	if got := (Seed{HotspotPassword: "hens23cluck"}).HotspotSSID(); got != "redhen-B9A7" && len(got) != len("redhen-B9A7") {
 		t.Errorf("name %q", got)
 	}
-	if a.SetupName() != (Seed{Setup: a.Setup, House: "x"}).SetupName() {
+	if a.HotspotSSID() != (Seed{HotspotPassword: a.HotspotPassword, HouseName: "x"}).HotspotSSID() {
 		t.Error("the name hangs on more than the password")
 	}
 	for _, bad := range []string{"", "short", "ümlaut ümlaut", strings.Repeat("a", 64)} {
-		s, problems := ParseRedhen([]byte("version = 1\nsetup_password = \"" + bad + "\"\n"))
-		if s.Setup != "" || bad != "" && len(problems) == 0 {
+		s, problems := ParseRedhenTOML([]byte("version = 1\nsetup_password = \"" + bad + "\"\n"))
+		if s.HotspotPassword != "" || bad != "" && len(problems) == 0 {
 			t.Errorf("%q taken", bad)
 		}
 	}
 }
 
-func TestClaimCode(t *testing.T) {
-	s := Seed{ClaimHash: HashClaim("7Q4-K2M")}
+func TestClaimCode_IgnoresCaseAndSeparators(t *testing.T) {
+	s := Seed{ClaimHash: HashClaimCode("7Q4-K2M")}
 	for code, want := range map[string]bool{"7Q4-K2M": true, " 7q4k2m\n": true, "7Q4K2N": false, "": false} {
-		if s.Claims(code) != want {
+		if s.MatchesClaimCode(code) != want {
 			t.Errorf("%q: got %v", code, !want)
 		}
 	}
-	if (Seed{}).Claims("") || HashClaim(" - ") != "" {
+	if (Seed{}).MatchesClaimCode("") || HashClaimCode(" - ") != "" {
 		t.Error("a seed without a code is claimed")
 	}
 }
 
-func TestOver(t *testing.T) {
-	older := Seed{House: "Old", Keeper: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "a", Passphrase: "old password"}, {SSID: "b"}}, Reset: Reset{Wanted: true}}
-	newer := Seed{House: "New", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}}}
-	want := Seed{House: "New", Keeper: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}, {SSID: "b"}}, Reset: Reset{Wanted: true}}
-	if got := newer.Over(older); !got.Equal(want) {
-		t.Errorf("got\n%s", Render(got))
+func TestMergeOver_PrefersNewerSettings(t *testing.T) {
+	older := Seed{HouseName: "Old", KeeperLogin: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "a", Passphrase: "old password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
+	newer := Seed{HouseName: "New", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}}}
+	want := Seed{HouseName: "New", KeeperLogin: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
+	if got := newer.MergeOver(older); !got.Equal(want) {
+		t.Errorf("got\n%s", EncodeTOML(got))
 	}
 	if len(newer.Wifi) != 2 || len(older.Wifi) != 2 {
 		t.Error("an argument changed")
 	}
 }
 
-// one is a network-config with one access point.
-func one(ap string) string {
+// networkConfigWith is a network-config with one access point.
+func networkConfigWith(ap string) string {
 	return "network:\n  wifis:\n    wlan0:\n      access-points:\n        " + strings.ReplaceAll(ap, "\n", "\n        ")
 }
 
-func TestNetworkConfig(t *testing.T) {
+func TestParseNetworkConfig(t *testing.T) {
 	for _, c := range []struct {
 		in   string
 		want []Wifi
 		lost bool
 	}{
-		{one("\"Caf\\xC3\\xA9\":\n  password: \"passw\\\"ord\""), []Wifi{{SSID: "Café", Passphrase: `passw"ord`}}, false},
-		{one("\"\\xff\\x00\": {password: '" + pmk + "'}"), []Wifi{{SSID: "\xff\x00", PMK: Secret(strings.ToLower(pmk))}}, false},
-		{one("Café: {password: passwörter}"), []Wifi{{SSID: "Café", Passphrase: "passwörter"}}, false},
-		{one("yes: {password: 12345678}\n12: {hidden: true}"), []Wifi{{SSID: "yes", Passphrase: "12345678"}, {SSID: "12", Hidden: true}}, false},
-		{one("null:"), []Wifi{{SSID: "null"}}, false},
-		{one("a: {auth: {key-management: psk, password: password}}"), []Wifi{{SSID: "a", Passphrase: "password"}}, false},
-		{one("work: {auth: {key-management: eap, identity: me, password: password}}"), nil, true},
-		{one("a: {password: short}\nb: {}"), []Wifi{{SSID: "b"}}, true},
-		{one(strings.Repeat("x", 33) + ": {}"), nil, true},
+		{networkConfigWith("\"Caf\\xC3\\xA9\":\n  password: \"passw\\\"ord\""), []Wifi{{SSID: "Café", Passphrase: `passw"ord`}}, false},
+		{networkConfigWith("\"\\xff\\x00\": {password: '" + testPMK + "'}"), []Wifi{{SSID: "\xff\x00", PMK: Secret(strings.ToLower(testPMK))}}, false},
+		{networkConfigWith("Café: {password: passwörter}"), []Wifi{{SSID: "Café", Passphrase: "passwörter"}}, false},
+		{networkConfigWith("yes: {password: 12345678}\n12: {hidden: true}"), []Wifi{{SSID: "yes", Passphrase: "12345678"}, {SSID: "12", Hidden: true}}, false},
+		{networkConfigWith("null:"), []Wifi{{SSID: "null"}}, false},
+		{networkConfigWith("a: {auth: {key-management: psk, password: password}}"), []Wifi{{SSID: "a", Passphrase: "password"}}, false},
+		{networkConfigWith("work: {auth: {key-management: eap, identity: me, password: password}}"), nil, true},
+		{networkConfigWith("a: {password: short}\nb: {}"), []Wifi{{SSID: "b"}}, true},
+		{networkConfigWith(strings.Repeat("x", 33) + ": {}"), nil, true},
 		{"network: {config: disabled}", nil, false},
 		{"version: 1\nconfig: [{type: physical, name: eth0}]", nil, false},
 		{"- a\n- b", nil, true},
@@ -174,12 +174,12 @@ func TestNetworkConfig(t *testing.T) {
 	}
 }
 
-func TestUserAndMetaData(t *testing.T) {
+func TestParseUserDataAndMetaData(t *testing.T) {
 	s, problems := ParseUserData([]byte("#cloud-config\nfqdn: mill.example.org\nusers: [default, {name: Ann}, {name: ben}]\ntimezone: UTC\nwifi: {}\n"))
-	if want := (Seed{Box: "mill", Keeper: "ann", TimeZone: "UTC"}); !s.Equal(want) || len(problems) != 0 {
+	if want := (Seed{BoxName: "mill", KeeperLogin: "ann", TimeZone: "UTC"}); !s.Equal(want) || len(problems) != 0 {
 		t.Errorf("got %v, %v", s, problems)
 	}
-	if s, _ = ParseMetaData([]byte("instance-id: x\nlocal-hostname: oak\n")); s.Box != "oak" {
+	if s, _ = ParseMetaData([]byte("instance-id: x\nlocal-hostname: oak\n")); s.BoxName != "oak" {
 		t.Errorf("got %v", s)
 	}
 	if s, problems = ParseUserData([]byte("#!/bin/sh\nhostname foo\n")); !s.IsZero() || len(problems) != 1 {
@@ -187,7 +187,7 @@ func TestUserAndMetaData(t *testing.T) {
 	}
 }
 
-func TestPreseed(t *testing.T) {
+func TestParsePreseed(t *testing.T) {
 	for _, c := range []struct {
 		in   string
 		want Seed
@@ -198,22 +198,22 @@ func TestPreseed(t *testing.T) {
 		{"[wlan]\nssid_hex = \"ff41\"\nhidden = true", Seed{Wifi: []Wifi{{SSID: "\xffA", Hidden: true}}}, false},
 		{"[wlan]\nssid_hex = \"zz\"", Seed{}, true},
 		{"[wlan]\nssid = \"n\"\npassword = 12345678", Seed{Wifi: []Wifi{{SSID: "n", Passphrase: "12345678"}}}, false},
-		{"[wlan]\nssid = \"n\"\npassword = \"" + pmk + "\"\nkey_mgmt = \"sae\"", Seed{Wifi: []Wifi{{SSID: "n", PMK: Secret(strings.ToLower(pmk))}}}, true},
+		{"[wlan]\nssid = \"n\"\npassword = \"" + testPMK + "\"\nkey_mgmt = \"sae\"", Seed{Wifi: []Wifi{{SSID: "n", PMK: Secret(strings.ToLower(testPMK))}}}, true},
 		{"system = 3\nwlan = []", Seed{}, true},
-		{"config_version = \"2.0\"\n[system]\nhostname = \"x\"", Seed{Box: "x"}, false},
+		{"config_version = \"2.0\"\n[system]\nhostname = \"x\"", Seed{BoxName: "x"}, false},
 	} {
 		s, problems := ParsePreseed([]byte(c.in))
 		lost := false
 		for _, p := range problems {
-			lost = lost || p.Broken
+			lost = lost || p.SettingLost
 		}
 		if !s.Equal(c.want) || lost != c.lost {
-			t.Errorf("%s: got\n%s\n%v", c.in, Render(s), problems)
+			t.Errorf("%s: got\n%s\n%v", c.in, EncodeTOML(s), problems)
 		}
 	}
 }
 
-func TestFirstRun(t *testing.T) {
+func TestParseFirstRun(t *testing.T) {
 	for _, c := range []struct {
 		in   string
 		want Seed
@@ -225,18 +225,18 @@ func TestFirstRun(t *testing.T) {
 		{`imager_custom set_wlan a short GB`, Seed{Country: "GB"}, true},
 		{`# imager_custom set_wlan a password GB`, Seed{}, false},
 		{"cat >/etc/wpa_supplicant/wpa_supplicant.conf <<'WPAEOF'\ncountry=NZ\nnetwork={\n\tscan_ssid=1\n\tssid=\"a\\\"b\\\\\"\n\tpsk=\"pass=word\"\n}\nWPAEOF\nimager_custom set_hostname ash.local",
-			Seed{Box: "ash", Country: "NZ", Wifi: []Wifi{{SSID: `a"b\`, Passphrase: "pass=word", Hidden: true, Country: "NZ"}}}, false},
+			Seed{BoxName: "ash", Country: "NZ", Wifi: []Wifi{{SSID: `a"b\`, Passphrase: "pass=word", Hidden: true, Country: "NZ"}}}, false},
 		{"cat >f <<EOF\nimager_custom set_hostname no", Seed{}, false},
 		{"imager_custom set_wlan\nimager_custom\nuserconf", Seed{}, false},
 	} {
 		s, problems := ParseFirstRun([]byte(c.in))
 		if !s.Equal(c.want) || (len(problems) > 0) != c.lost {
-			t.Errorf("%s: got\n%s\n%v", c.in, Render(s), problems)
+			t.Errorf("%s: got\n%s\n%v", c.in, EncodeTOML(s), problems)
 		}
 	}
 }
 
-func TestTextFiles(t *testing.T) {
+func TestParseWifiAndResetText(t *testing.T) {
 	for _, c := range []struct {
 		in   string
 		want []Wifi
@@ -259,13 +259,13 @@ func TestTextFiles(t *testing.T) {
 		}
 	}
 	for in, want := range map[string]Secret{"": "", "please": "", "password: long enough": "long enough", "password: short": ""} {
-		if s, _ := ParseResetText([]byte(in)); !s.Reset.Wanted || s.Reset.Password != want {
-			t.Errorf("%q: got %v", in, s.Reset.Password == want)
+		if s, _ := ParseResetText([]byte(in)); !s.PasswordReset.Requested || s.PasswordReset.NewPassword != want {
+			t.Errorf("%q: got %v", in, s.PasswordReset.NewPassword == want)
 		}
 	}
 }
 
-func TestWindowsText(t *testing.T) {
+func TestParseWifiText_HandlesWindowsEncodings(t *testing.T) {
 	for _, in := range []string{
 		"\xef\xbb\xbfUp\r\npassword\r\n", "\xff\xfeU\x00p\x00\n\x00p\x00a\x00s\x00s\x00w\x00o\x00r\x00d\x00", "\xfe\xff\x00U\x00p\x00\n\x00p\x00a\x00s\x00s\x00w\x00o\x00r\x00d",
 		"Up\npassword\n\x00\x00\x00",
@@ -276,53 +276,53 @@ func TestWindowsText(t *testing.T) {
 	}
 }
 
-func TestRedhenTOMLIsForgiving(t *testing.T) {
-	s, problems := ParseRedhen([]byte("version = 9\nhouse = 7\nbox = \"ok\"\nticket = \"half a tick\"\nwifi = [{ssid = \"a\"}, 3]\ncolour = \"red\"\nno sign\n"))
-	if want := (Seed{House: "7", Box: "ok", Wifi: []Wifi{{SSID: "a"}}, Gift: true}); !s.Equal(want) {
-		t.Errorf("got\n%s", Render(s))
+func TestParseRedhenTOML_KeepsValidSettings(t *testing.T) {
+	s, problems := ParseRedhenTOML([]byte("version = 9\nhouse = 7\nbox = \"ok\"\nticket = \"half a tick\"\nwifi = [{ssid = \"a\"}, 3]\ncolour = \"red\"\nno sign\n"))
+	if want := (Seed{HouseName: "7", BoxName: "ok", Wifi: []Wifi{{SSID: "a"}}, ClaimBlocked: true}); !s.Equal(want) {
+		t.Errorf("got\n%s", EncodeTOML(s))
 	}
-	var told []string
+	var reported []string
 	for _, p := range problems {
-		told = append(told, fmt.Sprintf("%d %s %t", p.Line, p.Code, p.Broken))
+		reported = append(reported, fmt.Sprintf("%d %s %t", p.Line, p.Code, p.SettingLost))
 	}
-	slices.Sort(told)
-	if diff := cmp.Diff([]string{"1 newer false", "4 ticket true", "5 kind true", "6 unknown false", "7 bad-line true"}, told); diff != "" {
+	slices.Sort(reported)
+	if diff := cmp.Diff([]string{"1 newer false", "4 ticket true", "5 kind true", "6 unknown false", "7 bad-line true"}, reported); diff != "" {
 		t.Error(diff)
 	}
 }
 
 // Each of these once kept a decoder busy for seconds or minutes.
-func TestNonsenseIsRefusedAtOnce(t *testing.T) { refuseNonsense(t) }
+func TestParse_RejectsPathologicalInputQuickly(t *testing.T) { parsePathologicalInputs(t) }
 
 func BenchmarkNonsense(b *testing.B) {
 	for b.Loop() {
-		refuseNonsense(b)
+		parsePathologicalInputs(b)
 	}
 }
 
-func refuseNonsense(t testing.TB) {
+func parsePathologicalInputs(t testing.TB) {
 	start := time.Now()
 	for _, in := range []string{
-		strings.Repeat("a={", MaxFile/3), "a=" + strings.Repeat("[", MaxFile-2), strings.Repeat("a.", MaxFile/2-2) + "a=1",
+		strings.Repeat("a={", MaxFileSize/3), "a=" + strings.Repeat("[", MaxFileSize-2), strings.Repeat("a.", MaxFileSize/2-2) + "a=1",
 	} {
-		if s, problems := ParseRedhen([]byte(in)); !s.IsZero() || len(problems) != 1 || problems[0].Line != 1 {
+		if s, problems := ParseRedhenTOML([]byte(in)); !s.IsZero() || len(problems) != 1 || problems[0].Line != 1 {
 			t.Errorf("%.10s: %v, %v", in, s, problems)
 		}
 	}
-	ParseNetworkConfig([]byte("wifis:\n w:\n  access-points:\n" + strings.Repeat("   \"\\x41\": {}\n", MaxFile/16)))
-	testtier.Limit(t, "refusal", time.Since(start), 20*time.Second)
+	ParseNetworkConfig([]byte("wifis:\n w:\n  access-points:\n" + strings.Repeat("   \"\\x41\": {}\n", MaxFileSize/16)))
+	testtier.CheckLimit(t, "refusal", time.Since(start), 20*time.Second)
 	ruler := "# " + strings.Repeat(".", 200) + "[[[[\nhouse = \"Mill\"\n"
-	if s, problems := ParseRedhen([]byte(ruler)); s.House != "Mill" || len(problems) != 0 {
+	if s, problems := ParseRedhenTOML([]byte(ruler)); s.HouseName != "Mill" || len(problems) != 0 {
 		t.Errorf("a ruler: %v, %v", s, problems)
 	}
 }
 
-func TestManifest(t *testing.T) {
-	img := Image{
+func TestManifest_EncodesAndDecodes(t *testing.T) {
+	img := ImageInfo{
 		Version: "1.2", House: "Mill Lane", URL: "https://example.org/redhen.img.xz", Size: 10, SHA256: [32]byte{1}, DownloadSize: 5,
 		DownloadSHA256: [32]byte{2}, Released: time.Date(2026, 11, 3, 0, 0, 0, 0, time.UTC),
 	}
-	b, err := Manifest(img)
+	b, err := EncodeManifest(img)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -343,22 +343,22 @@ func TestManifest(t *testing.T) {
 	if m.List[0]["init_format"] != "cloudinit" || m.List[0]["release_date"] != "2026-11-03" {
 		t.Errorf("got %v", m.List[0])
 	}
-	for _, bad := range []func(*Image){func(i *Image) { i.URL = "javascript:x" }, func(i *Image) { i.Size = 0 }, func(i *Image) { i.SHA256 = [32]byte{} }} {
+	for _, bad := range []func(*ImageInfo){func(i *ImageInfo) { i.URL = "javascript:x" }, func(i *ImageInfo) { i.Size = 0 }, func(i *ImageInfo) { i.SHA256 = [32]byte{} }} {
 		broken := img
 		bad(&broken)
-		if _, err := Manifest(broken); err == nil {
+		if _, err := EncodeManifest(broken); err == nil {
 			t.Errorf("accepted: %+v", broken)
 		}
 	}
 	if got, want := ImagerLink("https://x.org/a.json?b=c"), "rpi-imager://open?repo=https%3A%2F%2Fx.org%2Fa.json%3Fb%3Dc"; got != want {
 		t.Errorf("got %s", got)
 	}
-	read, err := ReadManifest(b)
+	read, err := DecodeManifest(b)
 	if want := img; err != nil || read.URL != want.URL || read.SHA256 != want.SHA256 || read.DownloadSHA256 != want.DownloadSHA256 || read.Size != want.Size || read.Version != want.Version {
 		t.Errorf("read again: %+v, %v", read, err)
 	}
 	for _, bad := range []string{"", "[]", `{"os_list":[]}`, strings.Replace(string(b), "Version ", "", 1), strings.Replace(string(b), "https:", "ftp:", 1)} {
-		if _, err := ReadManifest([]byte(bad)); err == nil {
+		if _, err := DecodeManifest([]byte(bad)); err == nil {
 			t.Errorf("%.40q is taken", bad)
 		}
 	}

@@ -14,11 +14,11 @@ import (
 	"github.com/BurntSushi/toml"
 )
 
-// Folder is the FAT partition of a card: one flat folder. Names come back as they
+// Volume is the FAT partition of a card: one flat folder. Names come back as they
 // are stored; a name in another case is another file here, whatever FAT thinks.
-type Folder interface {
-	// Names lists the plain files.
-	Names() ([]string, error)
+type Volume interface {
+	// ListFiles lists the plain files.
+	ListFiles() ([]string, error)
 	// Open opens a file for reading and, where the card allows it, for writing.
 	Open(name string) (File, error)
 	// Remove removes a file; it is durable on return.
@@ -44,10 +44,10 @@ type Store interface {
 	Save(content []byte) error
 }
 
-// Result is what an import came to.
-type Result struct {
+// ImportResult is what an import came to.
+type ImportResult struct {
 	Seed     Seed     // all that is known now: what was stored, and over it what the card says
-	New      []string // files that were taken over by this import
+	NewFiles []string // files that were taken over by this import
 	Problems []Problem
 }
 
@@ -63,16 +63,16 @@ func Load(data Store) (Seed, error) {
 func Save(data Store, s Seed) error {
 	r, _, _ := loadRecord(data) // what cannot be read is replaced
 	r.Seed = s
-	return data.Save(render(r))
+	return data.Save(encodeRecord(r))
 }
 
-// ImportStick takes over the Wi-Fi networks of a redhen-wifi.txt on a USB stick. The
+// ImportWifiFromUSB takes over the Wi-Fi networks of a redhen-wifi.txt on a USB stick. The
 // stick is never written to, and nothing else on it is read.
-func ImportStick(stick Folder, data Store) (Result, error) {
-	im := &importer{card: stick, data: data}
-	im.load()
-	im.scan(func(s source) bool { return s.name == wifiFile })
-	err := im.store(nil)
+func ImportWifiFromUSB(stick Volume, data Store) (ImportResult, error) {
+	im := &importer{card: stick, dataStore: data}
+	im.loadStored()
+	im.scanCard(func(s fileFormat) bool { return s.name == wifiFile })
+	err := im.saveRecord(nil)
 	return im.result, err
 }
 
@@ -86,92 +86,92 @@ func ImportStick(stick Folder, data Store) (Result, error) {
 //
 // The result is usable even with an error; the error means that nothing could be
 // stored, and then nothing was removed.
-func Import(card Folder, data Store) (Result, error) {
-	im := &importer{card: card, data: data}
-	im.load()
-	if !im.scan(func(source) bool { return true }) {
+func Import(card Volume, data Store) (ImportResult, error) {
+	im := &importer{card: card, dataStore: data}
+	im.loadStored()
+	if !im.scanCard(func(fileFormat) bool { return true }) {
 		return im.result, nil
 	}
-	im.unknown()
-	im.readCmdline()
-	if len(im.result.New) > 0 {
-		im.old.days = 0
+	im.reportUnknownFiles()
+	im.readCmdlineCountry()
+	if len(im.result.NewFiles) > 0 {
+		im.stored.daysSinceImport = 0
 	}
-	if err := im.store(im.pending()); err != nil {
+	if err := im.saveRecord(im.unwipedChecksums()); err != nil {
 		return im.result, err
 	}
-	im.wipe(func(f *found) bool { return f.once || f.state == marked })
-	im.fixCmdline()
+	im.wipeFiles(func(f *cardFile) bool { return f.isRequest || f.state == fileWipeInterrupted })
+	im.restoreCmdlineNewline()
 	return im.result, nil
 }
 
-// Wipe takes the secrets from the files that were taken over: they are overwritten, and
+// WipeSecrets takes the secrets from the files that were taken over: they are overwritten, and
 // what stays is a file that says what was taken over. What flash memory keeps of overwritten
 // sectors internally is beyond anyone's reach from here. Without all, a file that was not
 // understood whole stays as it is, for the person to correct.
-func Wipe(card Folder, data Store, all bool) []Problem {
-	im := &importer{card: card, data: data}
-	im.load()
-	if !im.scan(func(source) bool { return true }) {
+func WipeSecrets(card Volume, data Store, all bool) []Problem {
+	im := &importer{card: card, dataStore: data}
+	im.loadStored()
+	if !im.scanCard(func(fileFormat) bool { return true }) {
 		return im.result.Problems
 	}
-	im.result.Seed, im.result.Problems = im.old.Seed, nil
-	im.found = slices.DeleteFunc(im.found, func(f *found) bool { return f.state == fresh }) // waits for the next start
-	im.wipe(func(f *found) bool { return all || !f.keep })
+	im.result.Seed, im.result.Problems = im.stored.Seed, nil
+	im.files = slices.DeleteFunc(im.files, func(f *cardFile) bool { return f.state == fileNew }) // waits for the next start
+	im.wipeFiles(func(f *cardFile) bool { return all || !f.skipWipe })
 	return im.result.Problems
 }
 
-// MaxDays is how many days a box runs before it wipes a card although it is in no circle.
-const MaxDays = 30
+// MaxDaysBeforeWipe is how many days a box runs before it wipes a card although it is in no circle.
+const MaxDaysBeforeWipe = 30
 
-// Age tells that the box has run for another day.
-func Age(card Folder, data Store) []Problem {
+// RecordUptimeDay tells that the box has run for another day.
+func RecordUptimeDay(card Volume, data Store) []Problem {
 	r, _, err := loadRecord(data)
-	if err != nil || len(r.seen) == 0 {
+	if err != nil || len(r.fileChecksums) == 0 {
 		return nil
 	}
-	if r.days++; r.days >= MaxDays {
-		return Wipe(card, data, true)
+	if r.daysSinceImport++; r.daysSinceImport >= MaxDaysBeforeWipe {
+		return WipeSecrets(card, data, true)
 	}
-	data.Save(render(r)) // else the day counts at another time
+	data.Save(encodeRecord(r)) // else the day counts at another time
 	return nil
 }
 
 type importer struct {
-	card     Folder
-	data     Store
-	names    []string
-	kinds    map[string]string // by name: which of the known files it is
-	old      record
-	raw      []byte // of old
-	found    []*found
-	unread   []string // files that could not be read this time
-	fresh    Seed     // of all new files together
-	settings bool     // a redhen.toml is among them
-	result   Result
+	card               Volume
+	dataStore          Store
+	fileNames          []string
+	canonicalNames     map[string]string // by name: which of the known files it is
+	stored             storedRecord
+	storedBytes        []byte // of old
+	files              []*cardFile
+	unreadable         []string // files that could not be read this time
+	newSettings        Seed     // of all new files together
+	hasNewSettingsFile bool     // a redhen.toml is among them
+	result             ImportResult
 }
 
-// found is a file on the card that has something for us.
-type found struct {
-	source
-	name    string // as stored
-	size    int64
-	sum     string // SHA-256 of the content in hex
-	state   state
-	seed    Seed
-	keep    bool // not understood whole, for the person to correct, or too short for a secret
-	content []byte
+// cardFile is a file on the card that has something for us.
+type cardFile struct {
+	fileFormat
+	name     string // as stored
+	size     int64
+	checksum string // SHA-256 of the content in hex
+	state    fileState
+	seed     Seed
+	skipWipe bool // not understood whole, for the person to correct, or too short for a secret
+	content  []byte
 }
 
-type state uint8
+type fileState uint8
 
 const (
-	fresh  state = iota // to be taken over
-	known               // taken over before, but could not be wiped, or is kept
-	marked              // taken over, wiping was cut short
+	fileNew             fileState = iota // to be taken over
+	fileImported                         // taken over before, but could not be wiped, or is kept
+	fileWipeInterrupted                  // taken over, wiping was cut short
 )
 
-func loadRecord(data Store) (r record, raw []byte, err error) {
+func loadRecord(data Store) (r storedRecord, raw []byte, err error) {
 	raw, err = data.Load()
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil, nil
@@ -179,99 +179,99 @@ func loadRecord(data Store) (r record, raw []byte, err error) {
 	if err != nil {
 		return r, nil, fmt.Errorf("read stored seed: %w", err)
 	}
-	p := &problems{}
-	var whole map[string]any
-	if r = readRecord(raw, p); p.lost || tooDeep(raw) > 0 || toml.Unmarshal(raw, &whole) != nil {
+	p := &problemList{}
+	var doc map[string]any
+	if r = readRecord(raw, p); p.settingLost || findExcessiveNesting(raw) > 0 || toml.Unmarshal(raw, &doc) != nil {
 		err = errors.New("stored seed is damaged")
 	}
 	return r, raw, err
 }
 
-func (im *importer) load() {
+func (im *importer) loadStored() {
 	var err error
-	if im.old, im.raw, err = loadRecord(im.data); err != nil {
-		im.problem(Problem{Broken: true, Code: Damaged})
+	if im.stored, im.storedBytes, err = loadRecord(im.dataStore); err != nil {
+		im.addProblems(Problem{SettingLost: true, Code: CodeStoreCorrupt})
 	}
-	im.result.Seed = im.old.Seed
+	im.result.Seed = im.stored.Seed
 }
 
-func (im *importer) problem(p ...Problem) { im.result.Problems = append(im.result.Problems, p...) }
+func (im *importer) addProblems(p ...Problem) { im.result.Problems = append(im.result.Problems, p...) }
 
-// scan reads the wanted files and merges what is new. It returns false when there is
+// scanCard reads the wanted files and merges what is new. It returns false when there is
 // no telling what is on the card.
-func (im *importer) scan(want func(source) bool) bool {
+func (im *importer) scanCard(want func(fileFormat) bool) bool {
 	var err error
-	if im.names, err = im.card.Names(); err != nil {
-		im.problem(Problem{Broken: true, Code: Unlisted})
+	if im.fileNames, err = im.card.ListFiles(); err != nil {
+		im.addProblems(Problem{SettingLost: true, Code: CodeListFailed})
 		return false
 	}
-	im.kinds = map[string]string{}
-	for _, name := range im.names {
-		im.kinds[name] = im.meant(name)
+	im.canonicalNames = map[string]string{}
+	for _, name := range im.fileNames {
+		im.canonicalNames[name] = im.identifyFile(name)
 	}
-	for _, src := range sources() {
-		for _, name := range im.names {
-			if want(src) && im.kinds[name] == src.name {
-				im.examine(src, name)
+	for _, src := range knownFormats() {
+		for _, name := range im.fileNames {
+			if want(src) && im.canonicalNames[name] == src.name {
+				im.processFile(src, name)
 			}
 		}
 	}
-	im.result.Seed = im.fresh.Over(im.old.Seed)
-	if im.settings { // the last word on whose the box is
-		im.result.Seed.Gift = im.fresh.Gift
+	im.result.Seed = im.newSettings.MergeOver(im.stored.Seed)
+	if im.hasNewSettingsFile { // the last word on whose the box is
+		im.result.Seed.ClaimBlocked = im.newSettings.ClaimBlocked
 	}
 	return true
 }
 
-func (im *importer) examine(src source, name string) {
-	content, size, err := readFile(im.card, name)
+func (im *importer) processFile(src fileFormat, name string) {
+	content, size, err := readCardFile(im.card, name)
 	if err != nil {
-		im.unread = append(im.unread, name)
-		im.lock(src)
-		im.problem(Problem{File: name, Broken: true, Code: Unread})
+		im.unreadable = append(im.unreadable, name)
+		im.blockClaimIfSettings(src)
+		im.addProblems(Problem{File: name, SettingLost: true, Code: CodeReadFailed})
 		return
 	}
-	f := &found{source: src, name: name, size: size, content: content, sum: sumOf(content)}
+	f := &cardFile{fileFormat: src, name: name, size: size, content: content, checksum: sha256Hex(content)}
 	switch {
-	case isMarked(content):
-		f.state = marked
-	case isWiped(content) || size == 0 && !src.once:
+	case hasWipeMarker(content):
+		f.state = fileWipeInterrupted
+	case isWiped(content) || size == 0 && !src.isRequest:
 		return
-	case im.old.seen[name] == f.sum:
-		f.state = known
+	case im.stored.fileChecksums[name] == f.checksum:
+		f.state = fileImported
 	}
-	im.found = append(im.found, f)
-	if f.state == marked {
+	im.files = append(im.files, f)
+	if f.state == fileWipeInterrupted {
 		return
 	}
-	p := &problems{file: name}
-	text, ok := plain(content, p)
+	p := &problemList{file: name}
+	text, ok := normalizeText(content, p)
 	if ok {
 		f.seed = src.read(text, p)
 	}
-	im.problem(p.list...)
-	f.keep = (p.lost || size < int64(len(mark))) && !src.once
-	if f.state == fresh {
-		im.settings = im.settings || src.name == redhenFile
-		im.fresh = f.seed.Over(im.fresh)
+	im.addProblems(p.list...)
+	f.skipWipe = (p.settingLost || size < int64(len(wipeMarker))) && !src.isRequest
+	if f.state == fileNew {
+		im.hasNewSettingsFile = im.hasNewSettingsFile || src.name == settingsFile
+		im.newSettings = f.seed.MergeOver(im.newSettings)
 		if !ok {
-			im.lock(src)
+			im.blockClaimIfSettings(src)
 		}
 		if !f.seed.IsZero() {
-			im.result.New = append(im.result.New, name)
+			im.result.NewFiles = append(im.result.NewFiles, name)
 		}
 	}
 }
 
-// lock keeps a box from being claimed whose settings nobody can read: it may be a gift.
-func (im *importer) lock(src source) {
-	if src.name == redhenFile {
-		im.fresh.Gift = im.old.ClaimHash == ""
+// blockClaimIfSettings keeps a box from being claimed whose settings nobody can read: it may be a gift.
+func (im *importer) blockClaimIfSettings(src fileFormat) {
+	if src.name == settingsFile {
+		im.newSettings.ClaimBlocked = im.stored.ClaimHash == ""
 	}
 }
 
-// readFile returns the content, of a larger file only so much that plain refuses it.
-func readFile(card Folder, name string) (b []byte, size int64, err error) {
+// readCardFile returns the content, of a larger file only so much that plain refuses it.
+func readCardFile(card Volume, name string) (b []byte, size int64, err error) {
 	f, err := card.Open(name)
 	if err != nil {
 		return nil, 0, err
@@ -280,7 +280,7 @@ func readFile(card Folder, name string) (b []byte, size int64, err error) {
 	if size, err = f.Size(); err != nil {
 		return nil, 0, err
 	}
-	b = make([]byte, min(size, MaxFile+1))
+	b = make([]byte, min(size, MaxFileSize+1))
 	n, err := f.ReadAt(b, 0)
 	if errors.Is(err, io.EOF) {
 		err = nil
@@ -288,73 +288,73 @@ func readFile(card Folder, name string) (b []byte, size int64, err error) {
 	return b[:n], size, err
 }
 
-func sumOf(b []byte) string {
+func sha256Hex(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
 }
 
-// unknown tells of files that look as if they were meant for us.
-func (im *importer) unknown() {
-	for _, name := range im.names {
+// reportUnknownFiles tells of files that look as if they were meant for us.
+func (im *importer) reportUnknownFiles() {
+	for _, name := range im.fileNames {
 		lower := strings.ToLower(name)
-		ours := strings.HasPrefix(lower, "redhen") || strings.HasPrefix(lower, "network-config") || strings.HasPrefix(lower, "user-data")
-		if ours && im.kinds[name] == "" {
-			im.problem(Problem{File: name, Code: UnknownFile})
+		looksKnown := strings.HasPrefix(lower, "redhen") || strings.HasPrefix(lower, "network-config") || strings.HasPrefix(lower, "user-data")
+		if looksKnown && im.canonicalNames[name] == "" {
+			im.addProblems(Problem{File: name, Code: CodeUnknownFile})
 		}
 	}
 }
 
-// pending returns what the store has to remember while files are being wiped.
-func (im *importer) pending() map[string]string {
-	seen := map[string]string{}
-	for _, f := range im.found {
-		if f.state != marked {
-			seen[f.name] = f.sum
+// unwipedChecksums returns what the store has to remember while files are being wiped.
+func (im *importer) unwipedChecksums() map[string]string {
+	checksums := map[string]string{}
+	for _, f := range im.files {
+		if f.state != fileWipeInterrupted {
+			checksums[f.name] = f.checksum
 		}
 	}
-	for _, name := range im.unread {
-		if sum, ok := im.old.seen[name]; ok {
-			seen[name] = sum
+	for _, name := range im.unreadable {
+		if sum, ok := im.stored.fileChecksums[name]; ok {
+			checksums[name] = sum
 		}
 	}
-	return seen
+	return checksums
 }
 
-// store writes the record if it differs from the stored one.
-func (im *importer) store(seen map[string]string) error {
-	if seen == nil {
-		seen = im.old.seen
+// saveRecord writes the record if it differs from the stored one.
+func (im *importer) saveRecord(checksums map[string]string) error {
+	if checksums == nil {
+		checksums = im.stored.fileChecksums
 	}
-	if im.raw == nil && im.result.Seed.IsZero() && len(seen) == 0 {
+	if im.storedBytes == nil && im.result.Seed.IsZero() && len(checksums) == 0 {
 		return nil
 	}
-	if im.raw != nil && im.result.Seed.Equal(im.old.Seed) && maps.Equal(seen, im.old.seen) && len(im.result.New) == 0 {
+	if im.storedBytes != nil && im.result.Seed.Equal(im.stored.Seed) && maps.Equal(checksums, im.stored.fileChecksums) && len(im.result.NewFiles) == 0 {
 		return nil
 	}
-	next := record{Seed: im.result.Seed, seen: seen, days: im.old.days}
-	b := render(next)
-	if err := im.data.Save(b); err != nil {
+	next := storedRecord{Seed: im.result.Seed, fileChecksums: checksums, daysSinceImport: im.stored.daysSinceImport}
+	b := encodeRecord(next)
+	if err := im.dataStore.Save(b); err != nil {
 		return fmt.Errorf("store seed: %w", err)
 	}
-	im.old, im.raw = next, b
+	im.stored, im.storedBytes = next, b
 	return nil
 }
 
-// wipe removes the secrets from what was taken over, and then forgets the files: the
+// wipeFiles removes the secrets from what was taken over, and then forgets the files: the
 // same file put there again is read again.
-func (im *importer) wipe(which func(*found) bool) {
-	seen := im.pending()
-	for _, f := range im.found {
-		if !which(f) {
+func (im *importer) wipeFiles(shouldWipe func(*cardFile) bool) {
+	checksums := im.unwipedChecksums()
+	for _, f := range im.files {
+		if !shouldWipe(f) {
 			continue
 		}
-		if err := f.wipe(im.card); err != nil {
-			im.problem(Problem{File: f.name, Code: NotWiped})
+		if err := f.wipeSecrets(im.card); err != nil {
+			im.addProblems(Problem{File: f.name, Code: CodeWipeFailed})
 			continue
 		}
-		delete(seen, f.name)
+		delete(checksums, f.name)
 	}
-	if err := im.store(seen); err != nil {
-		im.problem(Problem{Code: NotListed})
+	if err := im.saveRecord(checksums); err != nil {
+		im.addProblems(Problem{Code: CodeStoreWriteFailed})
 	}
 }

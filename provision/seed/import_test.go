@@ -19,9 +19,9 @@ import (
 	"redhen/provision/ticket"
 )
 
-var update = flag.Bool("update", false, "write testdata/cards/*.want")
+var updateGolden = flag.Bool("update", false, "write testdata/cards/*.want")
 
-func giftTicket(t testing.TB) string {
+func testGiftTicket(t testing.TB) string {
 	t.Helper()
 	key, err := ident.KeyFromSeed(make([]byte, 32))
 	if err != nil {
@@ -34,7 +34,7 @@ func giftTicket(t testing.TB) string {
 	return tk.Text()
 }
 
-func someBox(t testing.TB) ident.BoxID {
+func testBoxID(t testing.TB) ident.BoxID {
 	t.Helper()
 	key, err := ident.KeyFromSeed(make([]byte, 32))
 	if err != nil {
@@ -43,12 +43,12 @@ func someBox(t testing.TB) ident.BoxID {
 	return key.BoxID()
 }
 
-func gift(t testing.TB) Seed {
+func testGiftSeed(t testing.TB) Seed {
 	return Seed{
-		House: "Mill Lane", Box: "mill", Keeper: "ann", Ticket: Secret(giftTicket(t)), ClaimHash: HashClaim("7Q4-K2M"),
-		TimeZone: "Europe/Berlin", Country: "DE", Setup: "hens23cluck", Password: "the first password", Ways: []Way{
-			{Box: someBox(t), Addr: netip.MustParseAddrPort("203.0.113.7:4717")},
-			{Box: someBox(t), Addr: netip.MustParseAddrPort("[2001:db8::7]:4717")},
+		HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ann", Ticket: Secret(testGiftTicket(t)), ClaimHash: HashClaimCode("7Q4-K2M"),
+		TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens23cluck", KeeperPassword: "the first password", Routes: []Route{
+			{Box: testBoxID(t), Addr: netip.MustParseAddrPort("203.0.113.7:4717")},
+			{Box: testBoxID(t), Addr: netip.MustParseAddrPort("[2001:db8::7]:4717")},
 		},
 		Wifi: []Wifi{
 			{SSID: "Mill \"5G\" ü", Passphrase: "correct horse", Country: "DE"},
@@ -60,7 +60,7 @@ func gift(t testing.TB) Seed {
 
 // The folders are cards as the tools and people write them; the .want files say what
 // becomes of each: the seed, the problems, and what is on the card afterwards.
-func TestCards(t *testing.T) {
+func TestImport_GoldenCards(t *testing.T) {
 	dirs, err := filepath.Glob("testdata/cards/*")
 	if err != nil || len(dirs) < 9 {
 		t.Fatalf("%d cards, %v", len(dirs), err)
@@ -70,12 +70,12 @@ func TestCards(t *testing.T) {
 			continue
 		}
 		t.Run(filepath.Base(dir), func(t *testing.T) {
-			m := newMachine(readCard(t, dir))
+			m := newFakeDevice(loadTestCard(t, dir))
 			before := m.snapshot()
-			r := mustImport(t, m)
-			got := report(r, before, m.snapshot())
+			r := mustImportAndWipe(t, m)
+			got := formatImportReport(r, before, m.snapshot())
 			want := dir + ".want"
-			if *update {
+			if *updateGolden {
 				if err := os.WriteFile(want, []byte(got), 0o644); err != nil {
 					t.Fatal(err)
 				}
@@ -87,15 +87,15 @@ func TestCards(t *testing.T) {
 			if diff := cmp.Diff(string(b), got); diff != "" {
 				t.Error(diff)
 			}
-			again := mustImport(t, m)
-			if !again.Seed.Equal(r.Seed) || len(again.New) != 0 {
-				t.Errorf("the second start differs: %v, new %v", again.Seed, again.New)
+			again := mustImportAndWipe(t, m)
+			if !again.Seed.Equal(r.Seed) || len(again.NewFiles) != 0 {
+				t.Errorf("the second start differs: %v, new %v", again.Seed, again.NewFiles)
 			}
 		})
 	}
 }
 
-func readCard(t *testing.T, dir string) map[string]string {
+func loadTestCard(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
 	entries, err := os.ReadDir(dir)
@@ -112,11 +112,11 @@ func readCard(t *testing.T, dir string) map[string]string {
 	return files
 }
 
-func report(r Result, before, after map[string]string) string {
+func formatImportReport(r ImportResult, before, after map[string]string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "== seed\n%s== read %q\n== problems\n", Render(r.Seed), r.New)
+	fmt.Fprintf(&b, "== seed\n%s== read %q\n== problems\n", EncodeTOML(r.Seed), r.NewFiles)
 	for _, p := range r.Problems {
-		fmt.Fprintf(&b, "%s (lost: %v)\n", p, p.Broken)
+		fmt.Fprintf(&b, "%s (lost: %v)\n", p, p.SettingLost)
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		switch left, ok := after[name]; {
@@ -131,9 +131,9 @@ func report(r Result, before, after map[string]string) string {
 	return b.String()
 }
 
-func giftCard(t *testing.T) map[string]string {
+func testGiftCardFiles(t *testing.T) map[string]string {
 	return map[string]string{
-		"redhen.toml":      string(Render(gift(t))),
+		"redhen.toml":      string(EncodeTOML(testGiftSeed(t))),
 		"redhen-wifi.txt":  "Upstairs\npassword of upstairs\n",
 		"redhen-reset.txt": "password: a new password\n",
 		"network-config":   "network:\n  version: 2\n  wifis:\n    wlan0:\n      access-points:\n        \"Imager\":\n          password: \"password of imager\"\n" + strings.Repeat("# filler\n", 200),
@@ -141,29 +141,29 @@ func giftCard(t *testing.T) map[string]string {
 	}
 }
 
-func secrets(testing.TB) []string {
-	return []string{"AE5WUJ54Z23KILL", "correct horse", strings.Repeat("0a", 32), "password of", "a new password", HashClaim("7Q4-K2M")}
+func testSecrets(testing.TB) []string {
+	return []string{"AE5WUJ54Z23KILL", "correct horse", strings.Repeat("0a", 32), "password of", "a new password", HashClaimCode("7Q4-K2M")}
 }
 
-func noSecrets(t *testing.T, m *machine) {
+func assertNoSecrets(t *testing.T, m *fakeDevice) {
 	t.Helper()
 	for name, f := range m.files {
-		for _, s := range secrets(t) {
-			if strings.Contains(string(f.now), s) {
+		for _, s := range testSecrets(t) {
+			if strings.Contains(string(f.current), s) {
 				t.Errorf("%s still holds %q", name, s)
 			}
 		}
 	}
 }
 
-func TestImportTakesAllAndWipes(t *testing.T) {
-	m := newMachine(giftCard(t))
-	r := mustImport(t, m)
-	want := gift(t)
-	want.Reset = Reset{Wanted: true, Password: "a new password"}
+func TestImport_MergesAllFilesAndWipes(t *testing.T) {
+	m := newFakeDevice(testGiftCardFiles(t))
+	r := mustImportAndWipe(t, m)
+	want := testGiftSeed(t)
+	want.PasswordReset = PasswordReset{Requested: true, NewPassword: "a new password"}
 	want.Wifi = slices.Concat([]Wifi{{SSID: "Upstairs", Passphrase: "password of upstairs"}}, want.Wifi, []Wifi{{SSID: "Imager", Passphrase: "password of imager"}})
 	if !r.Seed.Equal(want) {
-		t.Errorf("got\n%s\nwant\n%s", Render(r.Seed), Render(want))
+		t.Errorf("got\n%s\nwant\n%s", EncodeTOML(r.Seed), EncodeTOML(want))
 	}
 	if stored, err := Load(m); err != nil || !stored.Equal(want) {
 		t.Errorf("stored: %v, %v", stored, err)
@@ -171,8 +171,8 @@ func TestImportTakesAllAndWipes(t *testing.T) {
 	if len(r.Problems) != 0 {
 		t.Errorf("problems: %v", r.Problems)
 	}
-	noSecrets(t, m)
-	if got := string(m.files["cmdline.txt"].now); got != "console=tty1 rootwait\n" {
+	assertNoSecrets(t, m)
+	if got := string(m.files["cmdline.txt"].current); got != "console=tty1 rootwait\n" {
 		t.Errorf("cmdline.txt: %q", got)
 	}
 	if _, ok := m.files["redhen-reset.txt"]; ok {
@@ -184,21 +184,21 @@ func TestImportTakesAllAndWipes(t *testing.T) {
 }
 
 // Power goes at each single write; every sector that was not synced is old or new.
-func TestPowerCutAtEveryStep(t *testing.T) {
-	card := giftCard(t)
-	whole := newMachine(card)
-	want := mustImport(t, whole).Seed
-	steps := whole.ops
+func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
+	card := testGiftCardFiles(t)
+	uninterrupted := newFakeDevice(card)
+	want := mustImportAndWipe(t, uninterrupted).Seed
+	steps := uninterrupted.writeOps
 	if steps < 20 {
 		t.Fatalf("only %d steps", steps)
 	}
 	for cut := 1; cut <= steps; cut++ {
 		for s := range uint64(6) {
-			m := newMachine(card)
+			m := newFakeDevice(card)
 			m.rng = rand.New(rand.NewPCG(uint64(cut), s))
-			m.cutAt = cut
+			m.powerCutAtOp = cut
 			Import(m, m) // ends with the power
-			Wipe(m, m, false)
+			WipeSecrets(m, m, false)
 			m.restart()
 			if m.stored == nil {
 				if diff := cmp.Diff(card, m.snapshot()); diff != "" {
@@ -208,118 +208,118 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 				t.Fatalf("cut %d: stored %v, %v", cut, got, err)
 			}
 			for range 1 + s%3 { // and again at other moments
-				m.cutAt = 1 + m.rng.IntN(steps)
+				m.powerCutAtOp = 1 + m.rng.IntN(steps)
 				Import(m, m)
-				Wipe(m, m, false)
+				WipeSecrets(m, m, false)
 				m.restart()
 			}
-			r := mustImport(t, m)
+			r := mustImportAndWipe(t, m)
 			if !r.Seed.Equal(want) || len(r.Problems) != 0 {
-				t.Fatalf("cut %d/%d: got\n%s\n%v", cut, s, Render(r.Seed), r.Problems)
+				t.Fatalf("cut %d/%d: got\n%s\n%v", cut, s, EncodeTOML(r.Seed), r.Problems)
 			}
-			noSecrets(t, m)
+			assertNoSecrets(t, m)
 		}
 	}
 }
 
 // What is used up stays used up, even on a card that cannot be written.
-func TestALockedCardCountsOnce(t *testing.T) {
-	m := newMachine(giftCard(t))
-	m.locked = true
-	r := mustImport(t, m)
-	if len(r.Problems) == 0 || !r.Seed.Reset.Wanted {
+func TestImport_WriteProtectedCardIsImportedOnce(t *testing.T) {
+	m := newFakeDevice(testGiftCardFiles(t))
+	m.writeProtected = true
+	r := mustImportAndWipe(t, m)
+	if len(r.Problems) == 0 || !r.Seed.PasswordReset.Requested {
 		t.Fatalf("got %v, %v", r.Seed, r.Problems)
 	}
 	used := r.Seed
-	used.Reset, used.Ticket = Reset{}, ""
+	used.PasswordReset, used.Ticket = PasswordReset{}, ""
 	if err := Save(m, used); err != nil {
 		t.Fatal(err)
 	}
-	if r = mustImport(t, m); !r.Seed.Equal(used) || len(r.New) != 0 {
-		t.Errorf("read twice: %v, new %q", r.Seed, r.New)
+	if r = mustImportAndWipe(t, m); !r.Seed.Equal(used) || len(r.NewFiles) != 0 {
+		t.Errorf("read twice: %v, new %q", r.Seed, r.NewFiles)
 	}
-	m.locked = false
-	if r = mustImport(t, m); !r.Seed.Equal(used) {
+	m.writeProtected = false
+	if r = mustImportAndWipe(t, m); !r.Seed.Equal(used) {
 		t.Errorf("read when it could be wiped: %v", r.Seed)
 	}
-	noSecrets(t, m)
-	m.files["redhen-reset.txt"] = &memFile{now: []byte("password: a new password\n")}
-	if r = mustImport(t, m); !r.Seed.Reset.Wanted {
+	assertNoSecrets(t, m)
+	m.files["redhen-reset.txt"] = &memFile{current: []byte("password: a new password\n")}
+	if r = mustImportAndWipe(t, m); !r.Seed.PasswordReset.Requested {
 		t.Error("the same request at a later time is not heard")
 	}
 }
 
 // What was heard is not forgotten because the card cannot be read for once.
-func TestACardThatFailsForOnce(t *testing.T) {
-	m := newMachine(giftCard(t))
-	m.locked = true
-	used := mustImport(t, m).Seed
-	used.Reset = Reset{}
+func TestImport_SurvivesTransientReadError(t *testing.T) {
+	m := newFakeDevice(testGiftCardFiles(t))
+	m.writeProtected = true
+	used := mustImportAndWipe(t, m).Seed
+	used.PasswordReset = PasswordReset{}
 	if err := Save(m, used); err != nil {
 		t.Fatal(err)
 	}
-	for _, m.bad = range []string{".", resetFile, ""} {
-		r := mustImport(t, m)
-		if !r.Seed.Equal(used) || m.bad != "" && len(r.Problems) == 0 {
-			t.Errorf("%q: got %v, %v", m.bad, r.Seed, r.Problems)
+	for _, m.unreadableFile = range []string{".", passwordResetFile, ""} {
+		r := mustImportAndWipe(t, m)
+		if !r.Seed.Equal(used) || m.unreadableFile != "" && len(r.Problems) == 0 {
+			t.Errorf("%q: got %v, %v", m.unreadableFile, r.Seed, r.Problems)
 		}
 	}
 }
 
-func TestAWipedFileIsReadAgainWhenChanged(t *testing.T) {
-	m := newMachine(map[string]string{"redhen.toml": string(Render(gift(t)))})
-	first := mustImport(t, m).Seed
+func TestImport_RereadsEditedWipedFile(t *testing.T) {
+	m := newFakeDevice(map[string]string{"redhen.toml": string(EncodeTOML(testGiftSeed(t)))})
+	first := mustImportAndWipe(t, m).Seed
 	f := m.files["redhen.toml"]
-	if !isWiped(f.now) {
-		t.Fatalf("left on the card:\n%s", f.now)
+	if !isWiped(f.current) {
+		t.Fatalf("left on the card:\n%s", f.current)
 	}
-	f.now = append(slices.Clone(f.now), "house = \"New Street\"\n"...)
-	r := mustImport(t, m)
-	if r.Seed.House != "New Street" || len(r.Seed.Wifi) != len(first.Wifi) || !slices.Equal(r.New, []string{"redhen.toml"}) {
-		t.Errorf("got %s, new %q", Render(r.Seed), r.New)
+	f.current = append(slices.Clone(f.current), "house = \"New Street\"\n"...)
+	r := mustImportAndWipe(t, m)
+	if r.Seed.HouseName != "New Street" || len(r.Seed.Wifi) != len(first.Wifi) || !slices.Equal(r.NewFiles, []string{"redhen.toml"}) {
+		t.Errorf("got %s, new %q", EncodeTOML(r.Seed), r.NewFiles)
 	}
 }
 
-func TestABrokenFileStaysUntilItIsCorrected(t *testing.T) {
-	m := newMachine(map[string]string{"redhen.toml": "house = \"Elm\"\nbox = \"a\tb\"\nkeeper = \"ann\"\n"})
+func TestWipeSecrets_KeepsInvalidFileForCorrection(t *testing.T) {
+	m := newFakeDevice(map[string]string{"redhen.toml": "house = \"Elm\"\nbox = \"a\tb\"\nkeeper = \"ann\"\n"})
 	for range 2 {
-		r := mustImport(t, m)
-		if r.Seed.House != "Elm" || r.Seed.Box != "" || r.Seed.Keeper != "ann" || len(r.Problems) != 1 || !r.Problems[0].Broken {
+		r := mustImportAndWipe(t, m)
+		if r.Seed.HouseName != "Elm" || r.Seed.BoxName != "" || r.Seed.KeeperLogin != "ann" || len(r.Problems) != 1 || !r.Problems[0].SettingLost {
 			t.Fatalf("got %v, %v", r.Seed, r.Problems)
 		}
 	}
-	m.files["redhen.toml"].now = []byte("house = \"Elm\"\nbox = \"ab\"\n")
-	if r := mustImport(t, m); r.Seed.Box != "ab" || r.Seed.Keeper != "ann" || len(r.Problems) != 0 {
+	m.files["redhen.toml"].current = []byte("house = \"Elm\"\nbox = \"ab\"\n")
+	if r := mustImportAndWipe(t, m); r.Seed.BoxName != "ab" || r.Seed.KeeperLogin != "ann" || len(r.Problems) != 0 {
 		t.Errorf("got %v, %v", r.Seed, r.Problems)
 	}
 }
 
-type fullStore struct{ *machine }
+type diskFullStore struct{ *fakeDevice }
 
-func (fullStore) Save([]byte) error { return errors.New("disk full") }
+func (diskFullStore) Save([]byte) error { return errors.New("disk full") }
 
-func TestNothingIsWipedThatIsNotStored(t *testing.T) {
-	m := newMachine(giftCard(t))
-	r, err := Import(m, fullStore{m})
-	if err == nil || r.Seed.House != "Mill Lane" {
+func TestImport_LeavesCardUnchangedIfSaveFails(t *testing.T) {
+	m := newFakeDevice(testGiftCardFiles(t))
+	r, err := Import(m, diskFullStore{m})
+	if err == nil || r.Seed.HouseName != "Mill Lane" {
 		t.Errorf("got %v, %v", r.Seed, err)
 	}
-	if diff := cmp.Diff(giftCard(t), m.snapshot()); diff != "" {
+	if diff := cmp.Diff(testGiftCardFiles(t), m.snapshot()); diff != "" {
 		t.Errorf("the card changed: %s", diff)
 	}
 }
 
-func TestAnEmptyCardWritesNothing(t *testing.T) {
-	m := newMachine(map[string]string{"kernel8.img": "…", "cmdline.txt": "rootwait\n"})
-	if r := mustImport(t, m); m.ops != 0 || !r.Seed.IsZero() || len(r.Problems) != 0 {
-		t.Errorf("%d writes, %v", m.ops, r)
+func TestImport_EmptyCardWritesNothing(t *testing.T) {
+	m := newFakeDevice(map[string]string{"kernel8.img": "…", "cmdline.txt": "rootwait\n"})
+	if r := mustImportAndWipe(t, m); m.writeOps != 0 || !r.Seed.IsZero() || len(r.Problems) != 0 {
+		t.Errorf("%d writes, %v", m.writeOps, r)
 	}
 }
 
-func TestADamagedStoreIsSaidAndReplaced(t *testing.T) {
-	m := newMachine(map[string]string{"redhen-wifi.txt": "Upstairs\npassword of upstairs\n"})
+func TestImport_ReportsAndReplacesCorruptStore(t *testing.T) {
+	m := newFakeDevice(map[string]string{"redhen-wifi.txt": "Upstairs\npassword of upstairs\n"})
 	m.stored = []byte("house = \"Mi")
-	r := mustImport(t, m)
+	r := mustImportAndWipe(t, m)
 	if len(r.Problems) != 1 || len(r.Seed.Wifi) != 1 {
 		t.Errorf("got %v", r)
 	}
@@ -328,44 +328,44 @@ func TestADamagedStoreIsSaidAndReplaced(t *testing.T) {
 	}
 }
 
-func TestLimits(t *testing.T) {
+func TestImport_EnforcesLimits(t *testing.T) {
 	var many strings.Builder
 	for i := range 40 {
 		fmt.Fprintf(&many, "name: n%d\npassword: password\n", i)
 	}
-	m := newMachine(map[string]string{
-		"redhen.toml":     "house = \"Big\"\n" + strings.Repeat("#", MaxFile),
+	m := newFakeDevice(map[string]string{
+		"redhen.toml":     "house = \"Big\"\n" + strings.Repeat("#", MaxFileSize),
 		"redhen-wifi.txt": many.String(),
 		"user-data":       "\x7fELF\x00\x00\x01",
 	})
-	r := mustImport(t, m)
-	if r.Seed.House != "" || len(r.Seed.Wifi) != MaxNetworks {
-		t.Errorf("house %q, %d networks", r.Seed.House, len(r.Seed.Wifi))
+	r := mustImportAndWipe(t, m)
+	if r.Seed.HouseName != "" || len(r.Seed.Wifi) != MaxNetworks {
+		t.Errorf("house %q, %d networks", r.Seed.HouseName, len(r.Seed.Wifi))
 	}
 	for _, file := range []string{"redhen.toml", "redhen-wifi.txt", "user-data"} {
-		if !slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.File == file && p.Broken }) {
+		if !slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.File == file && p.SettingLost }) {
 			t.Errorf("nothing is said of %s: %v", file, r.Problems)
 		}
 	}
 }
 
-func TestImportStickReadsWifiOnlyAndWritesNothing(t *testing.T) {
-	stick, box := newMachine(giftCard(t)), newMachine(nil)
-	r, err := ImportStick(stick, box)
-	if err != nil || len(r.Seed.Wifi) != 1 || r.Seed.House != "" || r.Seed.Reset.Wanted {
+func TestImportWifiFromUSB_ReadsOnlyWifiAndNeverWrites(t *testing.T) {
+	stick, box := newFakeDevice(testGiftCardFiles(t)), newFakeDevice(nil)
+	r, err := ImportWifiFromUSB(stick, box)
+	if err != nil || len(r.Seed.Wifi) != 1 || r.Seed.HouseName != "" || r.Seed.PasswordReset.Requested {
 		t.Errorf("got %v, %v", r.Seed, err)
 	}
-	if stick.ops != 0 {
-		t.Errorf("%d writes to the stick", stick.ops)
+	if stick.writeOps != 0 {
+		t.Errorf("%d writes to the stick", stick.writeOps)
 	}
 	if s, err := Load(box); err != nil || !s.Equal(r.Seed) {
 		t.Errorf("stored %v, %v", s, err)
 	}
 }
 
-func TestDirAndPath(t *testing.T) {
-	card, data := t.TempDir(), Path(filepath.Join(t.TempDir(), "seed.toml"))
-	for name, content := range giftCard(t) {
+func TestImport_OnRealFilesystem(t *testing.T) {
+	card, data := t.TempDir(), FileStore(filepath.Join(t.TempDir(), "seed.toml"))
+	for name, content := range testGiftCardFiles(t) {
 		if err := os.WriteFile(filepath.Join(card, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -377,28 +377,28 @@ func TestDirAndPath(t *testing.T) {
 	if err := os.Symlink(outside, filepath.Join(card, "user-data")); err != nil {
 		t.Fatal(err)
 	}
-	r, err := Import(Dir(card), data)
-	if err != nil || r.Seed.House != "Mill Lane" || r.Seed.Box != "mill" || len(r.Problems) != 0 {
+	r, err := Import(DirVolume(card), data)
+	if err != nil || r.Seed.HouseName != "Mill Lane" || r.Seed.BoxName != "mill" || len(r.Problems) != 0 {
 		t.Errorf("got %v, %v", r, err)
 	}
-	if problems := Wipe(Dir(card), data, true); len(problems) != 0 {
+	if problems := WipeSecrets(DirVolume(card), data, true); len(problems) != 0 {
 		t.Error(problems)
 	}
-	for name := range giftCard(t) {
+	for name := range testGiftCardFiles(t) {
 		b, err := os.ReadFile(filepath.Join(card, name))
 		if name == "redhen-reset.txt" && errors.Is(err, os.ErrNotExist) {
 			continue
 		}
-		for _, s := range secrets(t) {
+		for _, s := range testSecrets(t) {
 			if err != nil || strings.Contains(string(b), s) {
 				t.Errorf("%s holds a secret, %v", name, err)
 			}
 		}
 	}
-	if again, err := Import(Dir(card), data); err != nil || !again.Seed.Equal(r.Seed) || len(again.New) != 0 {
+	if again, err := Import(DirVolume(card), data); err != nil || !again.Seed.Equal(r.Seed) || len(again.NewFiles) != 0 {
 		t.Errorf("again: %v, %v", again, err)
 	}
-	if _, err := Dir(card).Open("user-data"); err == nil {
+	if _, err := DirVolume(card).Open("user-data"); err == nil {
 		t.Error("a link was followed")
 	}
 }

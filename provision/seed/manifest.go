@@ -13,12 +13,12 @@ import (
 // ManifestExt ends the name of a file that opens Raspberry Pi Imager 2 by a double click.
 const ManifestExt = ".rpi-imager-manifest"
 
-// Image is what Imager has to know of an image for Raspberry Pis.
-type Image struct {
+// ImageInfo is what Imager has to know of an image for Raspberry Pis.
+type ImageInfo struct {
 	Version        string // of redhen, for people
 	House          string // whose card it becomes, for people; may be empty
 	URL            string // http, https or file; names the compressed image (.img.xz)
-	Icon           string // URL of a picture, may be empty
+	IconURL        string // URL of a picture, may be empty
 	Size           int64  // bytes of the image as it is written to the card
 	SHA256         [32]byte
 	DownloadSize   int64 // bytes of what URL names
@@ -26,21 +26,21 @@ type Image struct {
 	Released       time.Time
 }
 
-type manifest struct {
+type imagerManifest struct {
 	Imager struct {
 		Devices []manifestDevice `json:"devices"`
 	} `json:"imager"`
-	Systems []manifestSystem `json:"os_list"`
+	OSList []manifestOSEntry `json:"os_list"`
 }
 
 type manifestDevice struct {
-	Name        string   `json:"name"`
-	Description string   `json:"description"`
-	Tags        []string `json:"tags"`
-	Matching    string   `json:"matching_type"`
+	Name         string   `json:"name"`
+	Description  string   `json:"description"`
+	Tags         []string `json:"tags"`
+	MatchingType string   `json:"matching_type"`
 }
 
-type manifestSystem struct {
+type manifestOSEntry struct {
 	Name           string   `json:"name"`
 	Description    string   `json:"description"`
 	Icon           string   `json:"icon"`
@@ -55,10 +55,10 @@ type manifestSystem struct {
 	Architecture   string   `json:"architecture"`
 }
 
-// Manifest returns the file that makes Imager offer the image, for each Raspberry Pi
+// EncodeManifest returns the file that makes Imager offer the image, for each Raspberry Pi
 // that it runs on, and ask for Wi-Fi and name. It carries no seed: Imager writes its own
 // answers to the card, in the format that both 1.x and 2.x know (cloudinit).
-func Manifest(img Image) ([]byte, error) {
+func EncodeManifest(img ImageInfo) ([]byte, error) {
 	u, err := url.Parse(img.URL)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" && u.Scheme != "file":
@@ -70,23 +70,23 @@ func Manifest(img Image) ([]byte, error) {
 	if img.House != "" {
 		name = "redhen for " + img.House
 	}
-	s := manifestSystem{
+	s := manifestOSEntry{
 		Name: name, Description: fmt.Sprintf("A box for the living room, kept safe by friends. Version %s", img.Version),
-		Icon: img.Icon, URL: img.URL,
+		Icon: img.IconURL, URL: img.URL,
 		ExtractSize: img.Size, ExtractSHA256: hex.EncodeToString(img.SHA256[:]),
 		DownloadSize: img.DownloadSize, DownloadSHA256: hex.EncodeToString(img.DownloadSHA256[:]),
 		ReleaseDate: img.Released.UTC().Format(time.DateOnly), InitFormat: "cloudinit", Architecture: "armv8",
 	}
-	var m manifest
+	var m imagerManifest
 	for _, d := range []struct{ name, tag string }{
 		{"Raspberry Pi 5", "pi5-64bit"}, {"Raspberry Pi 4", "pi4-64bit"}, {"Raspberry Pi 3", "pi3-64bit"}, {"Raspberry Pi Zero 2 W", "pi3-64bit"},
 	} {
 		m.Imager.Devices = append(m.Imager.Devices, manifestDevice{
-			Name: d.name, Description: d.name, Tags: []string{d.tag}, Matching: "exclusive",
+			Name: d.name, Description: d.name, Tags: []string{d.tag}, MatchingType: "exclusive",
 		})
 	}
 	s.Devices = []string{"pi5-64bit", "pi4-64bit", "pi3-64bit"}
-	m.Systems = []manifestSystem{s}
+	m.OSList = []manifestOSEntry{s}
 	b, err := json.MarshalIndent(m, "", "  ")
 	return append(b, '\n'), err
 }
@@ -96,39 +96,39 @@ func ImagerLink(manifestURL string) string {
 	return "rpi-imager://open?repo=" + url.QueryEscape(manifestURL)
 }
 
-// maxManifest bounds what ReadManifest reads, in bytes.
-const maxManifest = 64 << 10
+// maxManifestSize bounds what DecodeManifest reads, in bytes.
+const maxManifestSize = 64 << 10
 
-// ReadManifest reads what Manifest wrote: the image, but for the house. The error says
+// DecodeManifest reads what Manifest wrote: the image, but for the house. The error says
 // that it is something else.
-func ReadManifest(b []byte) (Image, error) {
-	var m manifest
-	if len(b) > maxManifest {
-		return Image{}, errors.New("imager manifest: too large")
+func DecodeManifest(b []byte) (ImageInfo, error) {
+	var m imagerManifest
+	if len(b) > maxManifestSize {
+		return ImageInfo{}, errors.New("imager manifest: too large")
 	}
 	if err := json.Unmarshal(b, &m); err != nil {
-		return Image{}, fmt.Errorf("imager manifest: %w", err)
+		return ImageInfo{}, fmt.Errorf("imager manifest: %w", err)
 	}
-	if len(m.Systems) != 1 {
-		return Image{}, errors.New("imager manifest: not one of redhen's")
+	if len(m.OSList) != 1 {
+		return ImageInfo{}, errors.New("imager manifest: not one of redhen's")
 	}
-	s := m.Systems[0]
-	img := Image{URL: s.URL, Icon: s.Icon, Size: s.ExtractSize, DownloadSize: s.DownloadSize}
-	_, version, ours := strings.Cut(s.Description, "Version ")
-	if img.Version = version; !ours {
-		return Image{}, errors.New("imager manifest: not one of redhen's")
+	s := m.OSList[0]
+	img := ImageInfo{URL: s.URL, IconURL: s.Icon, Size: s.ExtractSize, DownloadSize: s.DownloadSize}
+	_, version, hasVersion := strings.Cut(s.Description, "Version ")
+	if img.Version = version; !hasVersion {
+		return ImageInfo{}, errors.New("imager manifest: not one of redhen's")
 	}
 	var err error
 	if img.Released, err = time.Parse(time.DateOnly, s.ReleaseDate); err != nil {
-		return Image{}, fmt.Errorf("imager manifest: %w", err)
+		return ImageInfo{}, fmt.Errorf("imager manifest: %w", err)
 	}
-	whole, wrong := hex.DecodeString(s.ExtractSHA256)
-	packed, err := hex.DecodeString(s.DownloadSHA256)
-	if wrong != nil || err != nil || len(whole) != len(img.SHA256) || len(packed) != len(img.DownloadSHA256) {
-		return Image{}, errors.New("imager manifest: a hash is not one")
+	imageHash, imageHashErr := hex.DecodeString(s.ExtractSHA256)
+	downloadHash, err := hex.DecodeString(s.DownloadSHA256)
+	if imageHashErr != nil || err != nil || len(imageHash) != len(img.SHA256) || len(downloadHash) != len(img.DownloadSHA256) {
+		return ImageInfo{}, errors.New("imager manifest: a hash is not one")
 	}
-	copy(img.SHA256[:], whole)
-	copy(img.DownloadSHA256[:], packed)
-	_, err = Manifest(img)
+	copy(img.SHA256[:], imageHash)
+	copy(img.DownloadSHA256[:], downloadHash)
+	_, err = EncodeManifest(img)
 	return img, err
 }

@@ -29,11 +29,11 @@ import (
 
 // Limits of what is read. What is over a limit is left out with a Problem.
 const (
-	MaxFile     = 64 << 10 // bytes of one file
+	MaxFileSize = 64 << 10 // bytes of one file
 	MaxNetworks = 16       // Wi-Fi networks of one seed
-	MaxWays     = 16       // ways to the inviter of one seed
-	maxText     = 256      // bytes of a text field without a rule of its own
-	maxSSID     = 32       // bytes (IEEE 802.11)
+	MaxRoutes   = 16       // ways to the inviter of one seed
+	maxTextLen  = 256      // bytes of a text field without a rule of its own
+	maxSSIDLen  = 32       // bytes (IEEE 802.11)
 	maxProblems = 50       // of one file
 )
 
@@ -60,64 +60,64 @@ type Wifi struct {
 // Open reports whether the network has no key.
 func (w Wifi) Open() bool { return w.Passphrase == "" && w.PMK == "" }
 
-// Reset asks for a new password of this box's keeper. Who can put a file on the
+// PasswordReset asks for a new password of this box's keeper. Who can put a file on the
 // card holds the box in hand.
-type Reset struct {
-	Wanted   bool
-	Password Secret // empty: the keeper sets one on the box's page, with the code on its screen
+type PasswordReset struct {
+	Requested   bool
+	NewPassword Secret // empty: the keeper sets one on the box's page, with the code on its screen
 }
 
-// Way is an address of the inviter's box, or of one that relays to it: a gift's ticket
+// Route is an address of the inviter's box, or of one that relays to it: a gift's ticket
 // lives for weeks and carries only three addresses.
-type Way struct {
+type Route struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort
 }
 
 // String returns the way as it stands in redhen.toml.
-func (w Way) String() string { return string(w.Box) + "@" + w.Addr.String() }
+func (w Route) String() string { return string(w.Box) + "@" + w.Addr.String() }
 
 // Seed is the settings. Every field may be empty: a seed says as much as it says.
 type Seed struct {
-	Circle    string // name of the circle to begin, when there is no ticket
-	House     string // roster.CheckName holds for Circle, House and Box
-	Box       string
-	Keeper    string // login of the keeper: 1–32 of a–z 0–9 . - _
-	Password  Secret // of the keeper, for Circle; empty: the keeper chooses it on the box's page
-	Ticket    Secret // gift ticket as ticket.Text
-	Ways      []Way  // to the box that made Ticket, beside those in it
-	ClaimHash string // HashClaim of the claim code on the gift card
-	TimeZone  string // "Europe/Berlin"
-	Country   string // two capital letters: where the radio is
-	Wifi      []Wifi // best first, each SSID once
-	Gift      bool   // it was meant for somebody, but its ticket or code could not be read: nobody may claim it
-	Setup     Secret // password of the network that the box opens itself while it is on no other, 8–63 bytes
-	Reset     Reset
+	CircleName      string // name of the circle to begin, when there is no ticket
+	HouseName       string // roster.ValidateName holds for Circle, House and Box
+	BoxName         string
+	KeeperLogin     string  // login of the keeper: 1–32 of a–z 0–9 . - _
+	KeeperPassword  Secret  // of the keeper, for Circle; empty: the keeper chooses it on the box's page
+	Ticket          Secret  // gift ticket as ticket.Text
+	Routes          []Route // to the box that made Ticket, beside those in it
+	ClaimHash       string  // HashClaimCode of the claim code on the gift card
+	TimeZone        string  // "Europe/Berlin"
+	Country         string  // two capital letters: where the radio is
+	Wifi            []Wifi  // best first, each SSID once
+	ClaimBlocked    bool    // it was meant for somebody, but its ticket or code could not be read: nobody may claim it
+	HotspotPassword Secret  // password of the network that the box opens itself while it is on no other, 8–63 bytes
+	PasswordReset   PasswordReset
 }
 
 // IsZero reports whether the seed says nothing.
 func (s Seed) IsZero() bool {
-	return len(s.Wifi) == 0 && s.same(Seed{})
+	return len(s.Wifi) == 0 && s.equalExceptWifi(Seed{})
 }
 
-// same compares all but the networks.
-func (s Seed) same(o Seed) bool {
-	return s.Circle == o.Circle && s.House == o.House && s.Box == o.Box && s.Keeper == o.Keeper &&
-		s.Ticket == o.Ticket && s.Password == o.Password && slices.Equal(s.Ways, o.Ways) && s.ClaimHash == o.ClaimHash && s.TimeZone == o.TimeZone &&
-		s.Country == o.Country && s.Setup == o.Setup && s.Reset == o.Reset && s.Gift == o.Gift
+// equalExceptWifi compares all but the networks.
+func (s Seed) equalExceptWifi(o Seed) bool {
+	return s.CircleName == o.CircleName && s.HouseName == o.HouseName && s.BoxName == o.BoxName && s.KeeperLogin == o.KeeperLogin &&
+		s.Ticket == o.Ticket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.Routes, o.Routes) && s.ClaimHash == o.ClaimHash && s.TimeZone == o.TimeZone &&
+		s.Country == o.Country && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
 }
 
 // Equal reports whether two seeds say the same.
-func (s Seed) Equal(o Seed) bool { return s.same(o) && slices.Equal(s.Wifi, o.Wifi) }
+func (s Seed) Equal(o Seed) bool { return s.equalExceptWifi(o) && slices.Equal(s.Wifi, o.Wifi) }
 
-// Over returns s with what older says where s says nothing. Networks of both are
+// MergeOver returns s with what older says where s says nothing. Networks of both are
 // kept, those of s first; for a network that both name, what s says holds.
-func (s Seed) Over(older Seed) Seed {
+func (s Seed) MergeOver(older Seed) Seed {
 	for _, f := range []struct {
 		to   *string
 		from string
 	}{
-		{&s.Circle, older.Circle}, {&s.House, older.House}, {&s.Box, older.Box}, {&s.Keeper, older.Keeper},
+		{&s.CircleName, older.CircleName}, {&s.HouseName, older.HouseName}, {&s.BoxName, older.BoxName}, {&s.KeeperLogin, older.KeeperLogin},
 		{&s.ClaimHash, older.ClaimHash}, {&s.TimeZone, older.TimeZone}, {&s.Country, older.Country},
 	} {
 		if *f.to == "" {
@@ -125,18 +125,18 @@ func (s Seed) Over(older Seed) Seed {
 		}
 	}
 	if s.Ticket == "" {
-		s.Ticket, s.Ways = older.Ticket, older.Ways
+		s.Ticket, s.Routes = older.Ticket, older.Routes
 	}
-	if s.Password == "" {
-		s.Password = older.Password
+	if s.KeeperPassword == "" {
+		s.KeeperPassword = older.KeeperPassword
 	}
-	if s.Setup == "" {
-		s.Setup = older.Setup
+	if s.HotspotPassword == "" {
+		s.HotspotPassword = older.HotspotPassword
 	}
-	if !s.Reset.Wanted {
-		s.Reset = older.Reset
+	if !s.PasswordReset.Requested {
+		s.PasswordReset = older.PasswordReset
 	}
-	s.Gift = s.Gift || older.Gift && s.ClaimHash == "" // a code that can be read mends it
+	s.ClaimBlocked = s.ClaimBlocked || older.ClaimBlocked && s.ClaimHash == "" // a code that can be read mends it
 	s.Wifi = slices.Clone(s.Wifi)
 	for _, w := range older.Wifi {
 		if len(s.Wifi) < MaxNetworks && !slices.ContainsFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }) {
@@ -146,10 +146,10 @@ func (s Seed) Over(older Seed) Seed {
 	return s
 }
 
-// Public returns the seed without its secrets, and what belongs to them: no ticket, no
+// WithoutSecrets returns the seed without its secrets, and what belongs to them: no ticket, no
 // ways, no keys, no password.
-func (s Seed) Public() Seed {
-	s.Ticket, s.Ways, s.Password, s.Reset.Password, s.ClaimHash, s.Setup, s.Gift = "", nil, "", "", "", "", false
+func (s Seed) WithoutSecrets() Seed {
+	s.Ticket, s.Routes, s.KeeperPassword, s.PasswordReset.NewPassword, s.ClaimHash, s.HotspotPassword, s.ClaimBlocked = "", nil, "", "", "", "", false
 	s.Wifi = slices.Clone(s.Wifi)
 	for i := range s.Wifi {
 		s.Wifi[i].Passphrase, s.Wifi[i].PMK = "", ""
@@ -157,42 +157,42 @@ func (s Seed) Public() Seed {
 	return s
 }
 
-// SetupName is the name of the network that the box opens itself: "redhen-" and four
+// HotspotSSID is the name of the network that the box opens itself: "redhen-" and four
 // signs made of its password, so that who prints the gift card can know it.
-func (s Seed) SetupName() string {
-	sum := sha256.Sum256([]byte("redhen setup\x00" + string(s.Setup)))
+func (s Seed) HotspotSSID() string {
+	sum := sha256.Sum256([]byte("redhen setup\x00" + string(s.HotspotPassword)))
 	return "redhen-" + strings.ToUpper(hex.EncodeToString(sum[:2]))
 }
 
-// setupSigns are those of a Seed.Setup: none looks like another.
-const setupSigns = "abcdefghjkmnpqrstuvwxyz23456789"
+// hotspotPasswordAlphabet are those of a Seed.HotspotPassword: none looks like another.
+const hotspotPasswordAlphabet = "abcdefghjkmnpqrstuvwxyz23456789"
 
-// NewSetup draws a password for Seed.Setup: ten signs, about 49 bits, which guards a
+// NewHotspotPassword draws a password for Seed.HotspotPassword: ten signs, about 49 bits, which guards a
 // network that is open for minutes.
-func NewSetup() Secret {
+func NewHotspotPassword() Secret {
 	b := make([]byte, 10)
 	for i := range b {
-		n, _ := rand.Int(rand.Reader, big.NewInt(int64(len(setupSigns)))) // never fails (crypto/rand, Go 1.24)
-		b[i] = setupSigns[n.Int64()]
+		n, _ := rand.Int(rand.Reader, big.NewInt(int64(len(hotspotPasswordAlphabet)))) // never fails (crypto/rand, Go 1.24)
+		b[i] = hotspotPasswordAlphabet[n.Int64()]
 	}
 	return Secret(b)
 }
 
-// NewClaim draws a claim code of 40 bits, without letters that look like others: 8 letters
+// NewClaimCode draws a claim code of 40 bits, without letters that look like others: 8 letters
 // and digits with a hyphen.
-func NewClaim() string {
-	const signs = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789"
+func NewClaimCode() string {
+	const alphabet = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789"
 	var b [8]byte
 	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
 	for i := range b {
-		b[i] = signs[b[i]%32]
+		b[i] = alphabet[b[i]%32]
 	}
 	return string(b[:4]) + "-" + string(b[4:])
 }
 
-// HashClaim returns what a seed carries of a claim code: 64 hex digits, the
+// HashClaimCode returns what a seed carries of a claim code: 64 hex digits, the
 // SHA-256 of the code in capitals without spaces and hyphens. Empty gives empty.
-func HashClaim(code string) string {
+func HashClaimCode(code string) string {
 	code = strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || r == '-' {
 			return -1
@@ -206,80 +206,80 @@ func HashClaim(code string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Claims reports whether code is the claim code of this seed. A seed without one
+// MatchesClaimCode reports whether code is the claim code of this seed. A seed without one
 // is claimed by no code.
-func (s Seed) Claims(code string) bool {
-	return s.ClaimHash != "" && subtle.ConstantTimeCompare([]byte(s.ClaimHash), []byte(HashClaim(code))) == 1
+func (s Seed) MatchesClaimCode(code string) bool {
+	return s.ClaimHash != "" && subtle.ConstantTimeCompare([]byte(s.ClaimHash), []byte(HashClaimCode(code))) == 1
 }
 
 // The rules of the fields. Each returns the value as it is kept, or says
 // what is wrong with it.
 
-func checkName(s string) (string, Code) {
-	s = strings.TrimSpace(roster.CleanName(s))
-	if err := roster.CheckName(s); err != nil {
-		return "", BadName
+func checkName(s string) (string, ProblemCode) {
+	s = strings.TrimSpace(roster.NormalizeName(s))
+	if err := roster.ValidateName(s); err != nil {
+		return "", CodeInvalidName
 	}
 	return s, ""
 }
 
 var (
-	loginShape = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z0-9._-]{1,32}$`) })
-	zoneShape  = sync.OnceValue(func() *regexp.Regexp {
+	loginPattern    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z0-9._-]{1,32}$`) })
+	timeZonePattern = sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(`^[A-Za-z0-9_+-]{1,32}(/[A-Za-z0-9_+-]{1,32}){0,3}$`)
 	})
 )
 
 // checkLogin takes the full name of a person, too.
-func checkLogin(s string) (string, Code) {
+func checkLogin(s string) (string, ProblemCode) {
 	s = strings.TrimSpace(s)
-	if login := strings.ToLower(s); !loginShape().MatchString(login) {
-		s = translit.Login(s)
+	if login := strings.ToLower(s); !loginPattern().MatchString(login) {
+		s = translit.LoginName(s)
 	}
 	s = strings.ToLower(s)
-	if !loginShape().MatchString(s) {
-		return "", BadLogin
+	if !loginPattern().MatchString(s) {
+		return "", CodeInvalidLogin
 	}
 	return s, ""
 }
 
-func checkTicket(s string) (string, Code) {
+func checkTicket(s string) (string, ProblemCode) {
 	t, err := ticket.Parse(s)
 	if err != nil {
-		return "", BadTicket
+		return "", CodeInvalidTicket
 	}
 	return t.Text(), ""
 }
 
-// parseWay reads what Way.String wrote.
-func parseWay(s string) (w Way, ok bool) {
+// parseRoute reads what Route.String wrote.
+func parseRoute(s string) (w Route, ok bool) {
 	box, addr, _ := strings.Cut(s, "@")
 	id, err := ident.ParseBoxID(box)
 	if err != nil {
 		return w, false
 	}
 	at, err := netip.ParseAddrPort(addr)
-	return Way{id, at}, err == nil && at.Port() != 0 && at.Addr().Zone() == ""
+	return Route{id, at}, err == nil && at.Port() != 0 && at.Addr().Zone() == ""
 }
 
-func checkClaim(s string) (string, Code) {
+func checkSHA256Hex(s string) (string, ProblemCode) {
 	if s = strings.ToLower(s); !isHex(s, 64) {
-		return "", BadClaim
+		return "", CodeInvalidClaimHash
 	}
 	return s, ""
 }
 
-func checkZone(s string) (string, Code) {
-	if !zoneShape().MatchString(s) {
-		return "", BadZone
+func checkTimeZone(s string) (string, ProblemCode) {
+	if !timeZonePattern().MatchString(s) {
+		return "", CodeInvalidTimeZone
 	}
 	return s, ""
 }
 
-func checkCountry(s string) (string, Code) {
+func checkCountry(s string) (string, ProblemCode) {
 	s = strings.ToUpper(strings.Trim(norm.NFKC.String(s), ". "))
 	if s != "00" && (len(s) != 2 || strings.Trim(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "") {
-		return "", BadCountry
+		return "", CodeInvalidCountry
 	}
 	if s == "UK" { // as people there say; radios know no such country
 		s = "GB"
@@ -287,77 +287,77 @@ func checkCountry(s string) (string, Code) {
 	return s, ""
 }
 
-func checkSetup(s string) (string, Code) {
+func checkHotspotPassword(s string) (string, ProblemCode) {
 	var w Wifi
-	if wrong := w.setKey(s); wrong != "" || w.Passphrase == "" || strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII }) {
-		return "", BadSetup
+	if code := w.setPassword(s); code != "" || w.Passphrase == "" || strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII }) {
+		return "", CodeInvalidHotspotPassword
 	}
 	return s, ""
 }
 
-func checkPassword(s string) (string, Code) {
-	if n := utf8.RuneCountInString(s); n < 8 || len(s) > maxText || !utf8.ValidString(s) || strings.ContainsAny(s, lineSigns) {
-		return "", BadPassword
+func checkKeeperPassword(s string) (string, ProblemCode) {
+	if n := utf8.RuneCountInString(s); n < 8 || len(s) > maxTextLen || !utf8.ValidString(s) || strings.ContainsAny(s, escapedControlChars) {
+		return "", CodeInvalidKeeperPassword
 	}
 	return s, ""
 }
 
-func checkSSID(s string) (string, Code) {
-	if len(s) == 0 || len(s) > maxSSID {
-		return "", BadSSID
+func checkSSID(s string) (string, ProblemCode) {
+	if len(s) == 0 || len(s) > maxSSIDLen {
+		return "", CodeInvalidSSID
 	}
 	return s, ""
 }
 
-// Part is a part of a network's settings, for whoever says that it is wrong.
-type Part string
+// WifiField is a part of a network's settings, for whoever says that it is wrong.
+type WifiField string
 
 // The parts of a network's settings.
 const (
-	PartName     Part = "name"
-	PartPassword Part = "password"
-	PartCountry  Part = "country"
+	WifiFieldSSID     WifiField = "name"
+	WifiFieldPassword WifiField = "password"
+	WifiFieldCountry  WifiField = "country"
 )
 
 // ParseCountry returns the two capital letters of a country as somebody typed it.
-func ParseCountry(s string) (country string, wrong Part) {
-	country, why := checkCountry(s)
-	if why != "" {
-		return "", PartCountry
+func ParseCountry(s string) (country string, invalid WifiField) {
+	country, code := checkCountry(s)
+	if code != "" {
+		return "", WifiFieldCountry
 	}
 	return country, ""
 }
 
 // NewWifi returns a network, or which part of it is wrong. A key of 64 hex digits is used
 // as it is; without one the network is open. The country may be empty.
-func NewWifi(ssid, key, country string) (w Wifi, wrong Part) {
-	var why Code
-	if w.SSID, why = checkSSID(ssid); why != "" {
-		return Wifi{}, PartName
+func NewWifi(ssid, key, country string) (w Wifi, invalid WifiField) {
+	var code ProblemCode
+	if w.SSID, code = checkSSID(ssid); code != "" {
+		return Wifi{}, WifiFieldSSID
 	}
 	if country != "" {
-		if w.Country, why = checkCountry(country); why != "" {
-			return Wifi{}, PartCountry
+		if w.Country, code = checkCountry(country); code != "" {
+			return Wifi{}, WifiFieldCountry
 		}
 	}
-	if w.setKey(key) != "" {
-		return Wifi{}, PartPassword
+	if w.setPassword(key) != "" {
+		return Wifi{}, WifiFieldPassword
 	}
 	return w, ""
 }
 
-// setKey puts a password of any of the kinds in use where it belongs: 64 hex
+// setPassword puts a password of any of the kinds in use where it belongs: 64 hex
 // digits are a ready-made key, none is an open network.
 //
 // Routers take a password of ASCII (IEEE 802.11), and some umlauts; signs that an editor
 // makes of others were typed as those.
-func (w *Wifi) setKey(s string) (wrong Code) {
+func (w *Wifi) setPassword(s string) (code ProblemCode) {
 	s = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‛", "'", "“", `"`, "”", `"`, "„", `"`, "‟", `"`, "\u00a0", " ", "\u202f", " ").Replace(s)
-	if seen := strings.TrimFunc(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) }); seen != "" {
-		s = seen // without what came along unseen, from a chat or a web page
+	if visible := strings.TrimFunc(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) }); visible != "" {
+		s = visible // without what came along unseen, from a chat or a web page
 	}
 	if strings.ContainsAny(s, "–—…") { // of one hyphen or two, three points or one: nobody knows
-		return OddSign
+		return CodeTypographicCharacter
 	}
 	switch lower := strings.ToLower(s); {
 	case s == "":
@@ -367,7 +367,7 @@ func (w *Wifi) setKey(s string) (wrong Code) {
 	case len(s) >= 8 && len(s) <= 63 && utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl):
 		w.Passphrase, w.PMK = Secret(s), ""
 	default:
-		return BadKey
+		return CodeInvalidWifiPassword
 	}
 	return ""
 }
@@ -378,13 +378,13 @@ func isHex(s string, n int) bool {
 
 // addWifi appends a network, or makes what is said now hold for one that is
 // known by that name already.
-func (s *Seed) addWifi(w Wifi, p *problems, line int) {
+func (s *Seed) addWifi(w Wifi, p *problemList, line int) {
 	if i := slices.IndexFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }); i >= 0 {
 		s.Wifi[i] = w
 		return
 	}
 	if len(s.Wifi) == MaxNetworks {
-		p.broken(Problem{Line: line, Code: ManyNetworks, N: MaxNetworks})
+		p.addLostSetting(Problem{Line: line, Code: CodeTooManyNetworks, N: MaxNetworks})
 		return
 	}
 	s.Wifi = append(s.Wifi, w)

@@ -9,231 +9,231 @@ import (
 	"unicode/utf8"
 )
 
-// table is a table of a settings file, from which keys are taken one by one, so that one
+// tomlTable is a table of a settings file, from which keys are taken one by one, so that one
 // bad key does not cost the rest.
-type table struct {
-	name  string // before its keys: "" at the top, "wifi."
-	line  int    // where it begins
-	m     map[string]setting
-	subs  map[string][]*table
-	known bool // its keys are those of redhen.toml
-	torn  bool // a line in it was not understood
-	code  bool // a line that was not understood may hold a code
-	loose bool // a network without [[wifi]] above it
-	shut  bool // it stands between braces: no later line is meant for it
-	p     *problems
+type tomlTable struct {
+	keyPrefix       string // before its keys: "" at the top, "wifi."
+	line            int    // where it begins
+	values          map[string]tomlValue
+	children        map[string][]*tomlTable
+	useAliases      bool // its keys are those of redhen.toml
+	hasBadLine      bool // a line in it was not understood
+	badLineHasToken bool // a line that was not understood may hold a code
+	implicit        bool // a network without [[wifi]] above it
+	inline          bool // it stands between braces: no later line is meant for it
+	problems        *problemList
 }
 
-func newTable(name string, line int, p *problems) *table {
-	return &table{name: name, line: line, m: map[string]setting{}, subs: map[string][]*table{}, p: p}
+func newTOMLTable(keyPrefix string, line int, p *problemList) *tomlTable {
+	return &tomlTable{keyPrefix: keyPrefix, line: line, values: map[string]tomlValue{}, children: map[string][]*tomlTable{}, problems: p}
 }
 
-// sub begins a table below this one.
-func (t *table) sub(key string, line int) *table {
-	s := newTable(key+".", line, t.p)
-	t.subs[key] = append(t.subs[key], s)
+// addChild begins a table below this one.
+func (t *tomlTable) addChild(key string, line int) *tomlTable {
+	s := newTOMLTable(key+".", line, t.problems)
+	t.children[key] = append(t.children[key], s)
 	return s
 }
 
 // set notes a value. Of two that differ the first holds.
-func (t *table) set(key string, v setting) {
-	switch was, there := t.m[key]; {
-	case !there, was.unset:
-		t.m[key] = v
-	case !v.unset && (v.text != was.text || !reflect.DeepEqual(v.any, was.any)):
-		t.torn = true
-		t.p.broken(Problem{Line: v.line, Field: t.name + key, Code: Twice})
+func (t *tomlTable) set(key string, v tomlValue) {
+	switch previous, present := t.values[key]; {
+	case !present, previous.missing:
+		t.values[key] = v
+	case !v.missing && (v.text != previous.text || !reflect.DeepEqual(v.composite, previous.composite)):
+		t.hasBadLine = true
+		t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + key, Code: CodeDuplicateKey})
 	}
 }
 
-func (t *table) has(key string) bool { _, there := t.m[key]; return there }
+func (t *tomlTable) has(key string) bool { _, present := t.values[key]; return present }
 
-// header begins the table that a line like [[wifi]] names.
-func (r *lineReader) header(line string, number int) {
+// parseHeader begins the table that a line like [[wifi]] names.
+func (r *lenientParser) parseHeader(line string, number int) {
 	name, _, _ := strings.Cut(line, "#")
 	name = strings.TrimFunc(name, func(r rune) bool { return r == '[' || r == ']' || isQuote(r) || isBlank(r) })
-	if r.known && slices.Contains([]string{"redhen", "settings", "general"}, bare(name)) {
-		r.here = r.top
+	if r.useAliases && slices.Contains([]string{"redhen", "settings", "general"}, normalizeKey(name)) {
+		r.current = r.root
 		return
 	}
-	if r.known {
+	if r.useAliases {
 		first, _, _ := strings.Cut(strings.TrimRight(name, " 0123456789"), ".")
-		if word := find(first, topWords()); word == "wifi" || word == "reset" || word == "seen" {
+		if word := matchKey(first, topLevelKeyAliases()); word == "wifi" || word == "reset" || word == "seen" {
 			name = word
 		}
 	}
-	r.here = r.top.sub(name, number)
-	r.here.known = r.known
+	r.current = r.root.addChild(name, number)
+	r.current.useAliases = r.useAliases
 }
 
-// put notes a value where it belongs: that may be another table than the one in which it
+// storeValue notes a value where it belongs: that may be another table than the one in which it
 // was typed, and a name of a Wi-Fi may begin one.
-func (r *lineReader) put(typed string, v setting) {
-	if !r.known || r.here.name == "seen." {
-		r.here.set(typed, v)
+func (r *lenientParser) storeValue(typed string, v tomlValue) {
+	if !r.useAliases || r.current.keyPrefix == "seen." {
+		r.current.set(typed, v)
 		return
 	}
 	if first, rest, dotted := strings.Cut(typed, "."); dotted {
-		if word := find(first, topWords()); word == "reset" || word == "wifi" {
+		if word := matchKey(first, topLevelKeyAliases()); word == "reset" || word == "wifi" {
 			typed = rest
-			if r.here.name != word+"." {
-				r.here = r.top.sub(word, v.line)
+			if r.current.keyPrefix != word+"." {
+				r.current = r.root.addChild(word, v.line)
 			}
 		}
 	}
-	word, in := r.meant(typed)
-	if word == "wifi" && in == r.top.name && v.any == nil {
-		word, in = "ssid", "wifi."
+	word, prefix := r.resolveKey(typed)
+	if word == "wifi" && prefix == r.root.keyPrefix && v.composite == nil {
+		word, prefix = "ssid", "wifi."
 	}
 	switch {
-	case in == r.top.name:
-		r.here = r.top
-	case in == "wifi." && in != r.here.name:
-		r.here = r.top.sub("wifi", v.line)
-		r.here.loose = true
-	case word == "ssid" && r.here.has(word) && len(r.here.m) > 1: // the next network
-		loose := r.here.loose
-		r.here = r.top.sub("wifi", v.line)
-		r.here.loose = loose
+	case prefix == r.root.keyPrefix:
+		r.current = r.root
+	case prefix == "wifi." && prefix != r.current.keyPrefix:
+		r.current = r.root.addChild("wifi", v.line)
+		r.current.implicit = true
+	case word == "ssid" && r.current.has(word) && len(r.current.values) > 1: // the next network
+		implicit := r.current.implicit
+		r.current = r.root.addChild("wifi", v.line)
+		r.current.implicit = implicit
 	}
-	r.here.known = true
-	r.here.set(word, v)
+	r.current.useAliases = true
+	r.current.set(word, v)
 }
 
-// meant returns the word of ours that was typed, and the name of its table; of an unknown
+// resolveKey returns the word of ours that was typed, and the name of its table; of an unknown
 // one, itself and where it stands.
-func (r *lineReader) meant(typed string) (word, in string) {
+func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 	type scope struct {
-		in    string
-		words map[string]string
+		prefix  string
+		aliases map[string]string
 	}
-	top, wifi := scope{"", topWords()}, scope{"wifi.", wifiWords()}
+	top, wifi := scope{"", topLevelKeyAliases()}, scope{"wifi.", wifiKeyAliases()}
 	scopes := []scope{top, wifi}
-	switch r.here.name {
+	switch r.current.keyPrefix {
 	case "":
 	case "wifi.":
 		scopes = []scope{wifi, top}
 	case "reset.":
-		scopes = []scope{{"reset.", resetWords()}, top}
+		scopes = []scope{{"reset.", resetKeyAliases()}, top}
 	default: // somebody else's table
-		if word := bare(typed); word == "ssid" || word == "passphrase" {
+		if word := normalizeKey(typed); word == "ssid" || word == "passphrase" {
 			return word, "wifi."
 		}
-		return typed, r.here.name
+		return typed, r.current.keyPrefix
 	}
 	for _, s := range scopes {
-		word := s.words[bare(typed)]
-		if word != "" && !(r.here.loose && s.in == "wifi." && word == "passphrase" && r.here.has(word) && top.words[bare(typed)] != "") {
-			return word, s.in
+		word := s.aliases[normalizeKey(typed)]
+		if word != "" && !(r.current.implicit && s.prefix == "wifi." && word == "passphrase" && r.current.has(word) && top.aliases[normalizeKey(typed)] != "") {
+			return word, s.prefix
 		}
 	}
 	for _, s := range scopes {
-		if word := find(typed, s.words); word != "" {
-			return word, s.in
+		if word := matchKey(typed, s.aliases); word != "" {
+			return word, s.prefix
 		}
 	}
-	return typed, r.here.name
+	return typed, r.current.keyPrefix
 }
 
-// lend finds out whose a password is that stands at the top, while a network has none: the
+// assignTopLevelPassword finds out whose a password is that stands at the top, while a network has none: the
 // keeper's is only for a circle that begins, and stands above the networks.
-func (t *table) lend() {
-	pw, there := t.m["password"]
-	keepers := t.has("circle") || t.has("keeper") || t.has("version") // what Render wrote has the last
-	for _, w := range t.subs["wifi"] {
-		if !there || pw.unset || w.has("passphrase") || w.has("pmk") || keepers && !w.loose && pw.line < w.line {
+func (t *tomlTable) assignTopLevelPassword() {
+	pw, present := t.values["password"]
+	hasKeeperSettings := t.has("circle") || t.has("keeper") || t.has("version") // what Render wrote has the last
+	for _, w := range t.children["wifi"] {
+		if !present || pw.missing || w.has("passphrase") || w.has("pmk") || hasKeeperSettings && !w.implicit && pw.line < w.line {
 			continue
 		}
-		if w.torn = t.has("circle") || !t.has("password"); w.torn {
-			t.p.broken(Problem{Line: pw.line, Field: "password", Code: WhosePassword})
+		if w.hasBadLine = t.has("circle") || !t.has("password"); w.hasBadLine {
+			t.problems.addLostSetting(Problem{Line: pw.line, Field: "password", Code: CodeAmbiguousPasswordOwner})
 			continue
 		}
-		w.m["passphrase"] = pw
-		delete(t.m, "password")
+		w.values["passphrase"] = pw
+		delete(t.values, "password")
 	}
 }
 
 // take removes a key.
-func (t *table) take(key string) (v setting, there bool) {
-	v, there = t.m[key]
-	delete(t.m, key)
-	return v, there
+func (t *tomlTable) take(key string) (v tomlValue, present bool) {
+	v, present = t.values[key]
+	delete(t.values, key)
+	return v, present
 }
 
-// guessed says whether a text may be kept that somebody may have meant otherwise: a name
+// allowsAmbiguousValue says whether a text may be kept that somebody may have meant otherwise: a name
 // that is nearly right does no harm, a password does.
-func guessed(key string) bool {
+func allowsAmbiguousValue(key string) bool {
 	return !slices.Contains([]string{"ssid", "passphrase", "password", "pmk", "setup_password"}, key)
 }
 
-// text reads a text by its rule. An empty text is like none.
-func (t *table) text(key string, check func(string) (string, Code), to *string) bool {
+// takeString reads a text by its rule. An empty text is like none.
+func (t *tomlTable) takeString(key string, check func(string) (string, ProblemCode), to *string) bool {
 	v, _ := t.take(key)
-	wrong := BadKind
+	code := CodeWrongType
 	switch {
-	case v.any != nil:
+	case v.composite != nil:
 	case v.text == "":
 		return false
-	case v.unsure && !guessed(key):
-		wrong = Unsure
+	case v.ambiguous && !allowsAmbiguousValue(key):
+		code = CodeAmbiguousValue
 	default:
 		var s string
-		if s, wrong = check(v.text); wrong == "" {
+		if s, code = check(v.text); code == "" {
 			*to = s
 			return true
 		}
 	}
-	t.p.broken(Problem{Line: v.line, Field: t.name + key, Code: wrong})
+	t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + key, Code: code})
 	return false
 }
 
-// key reads a password of a network; false when there is one that cannot be used, which
+// takeWifiPassword reads a password of a network; false when there is one that cannot be used, which
 // does not make an open network.
-func (t *table) key(key string, w *Wifi) bool {
-	v, there := t.take(key)
-	wrong := BadKind
+func (t *tomlTable) takeWifiPassword(key string, w *Wifi) bool {
+	v, present := t.take(key)
+	code := CodeWrongType
 	switch {
-	case !there, v.any == nil && v.text == "" && !v.unset:
+	case !present, v.composite == nil && v.text == "" && !v.missing:
 		return true
-	case v.any != nil:
-	case v.unset:
-		wrong = NoPassword
-	case v.unsure, unquote(v.text) != v.text && v.text[0] >= utf8.RuneSelf: // pasted with the marks of a letter
-		wrong = Unsure
+	case v.composite != nil:
+	case v.missing:
+		code = CodeMissingPassword
+	case v.ambiguous, unquote(v.text) != v.text && v.text[0] >= utf8.RuneSelf: // pasted with the marks of a letter
+		code = CodeAmbiguousValue
 	default:
-		if wrong = w.setKey(v.text); wrong == "" {
+		if code = w.setPassword(v.text); code == "" {
 			return true
 		}
 	}
-	bad := Problem{Line: v.line, Network: w.SSID, Code: wrong}
+	bad := Problem{Line: v.line, Network: w.SSID, Code: code}
 	if w.SSID == "" {
-		bad.Field = t.name + key
+		bad.Field = t.keyPrefix + key
 	}
-	t.p.broken(bad)
+	t.problems.addLostSetting(bad)
 	return false
 }
 
-func (t *table) flag(key string, to *bool) {
-	v, there := t.take(key)
-	if !there || v.unset {
+func (t *tomlTable) takeBool(key string, to *bool) {
+	v, present := t.take(key)
+	if !present || v.missing {
 		return
 	}
 	if *to = isYes(v.text); !*to && !isNo(v.text) {
-		t.p.broken(Problem{Line: v.line, Field: t.name + key, Code: BadKind})
+		t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + key, Code: CodeWrongType})
 	}
 }
 
-// tables takes a list of tables, in any of the ways of writing one: [[key]],
+// takeTables takes a list of tables, in any of the ways of writing one: [[key]],
 // [key], key = [{…}].
-func (t *table) tables(key string) (all []*table) {
-	all = t.subs[key]
-	delete(t.subs, key)
-	v, there := t.take(key)
-	if !there || v.unset {
+func (t *tomlTable) takeTables(key string) (all []*tomlTable) {
+	all = t.children[key]
+	delete(t.children, key)
+	v, present := t.take(key)
+	if !present || v.missing {
 		return all
 	}
 	var list []any
-	switch x := v.any.(type) {
+	switch x := v.composite.(type) {
 	case map[string]any:
 		list = []any{x}
 	case []map[string]any:
@@ -248,28 +248,28 @@ func (t *table) tables(key string) (all []*table) {
 	for _, x := range list[:min(len(list), MaxNetworks+1)] {
 		m, ok := x.(map[string]any)
 		if !ok {
-			t.p.broken(Problem{Line: v.line, Field: t.name + key, Code: BadKind})
+			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + key, Code: CodeWrongType})
 			continue
 		}
-		all = append(all, t.inline(key, m, v.line))
+		all = append(all, t.newInlineTable(key, m, v.line))
 	}
 	return all
 }
 
-// inline makes a table of one that stands between braces.
-func (t *table) inline(key string, m map[string]any, line int) *table {
-	s := newTable(key+".", line, t.p)
-	s.known, s.shut = t.known, true
+// newInlineTable makes a table of one that stands between braces.
+func (t *tomlTable) newInlineTable(key string, m map[string]any, line int) *tomlTable {
+	s := newTOMLTable(key+".", line, t.problems)
+	s.useAliases, s.inline = t.useAliases, true
 	for _, typed := range slices.Sorted(maps.Keys(m)) {
-		v := setting{line: line}
+		v := tomlValue{line: line}
 		switch x := m[typed].(type) {
 		case []any, []map[string]any, map[string]any:
-			v.any = x
+			v.composite = x
 		default:
 			v.text = fmt.Sprint(x)
 		}
 		word := typed
-		if found := find(typed, wifiWords()); key == "wifi" && found != "" {
+		if found := matchKey(typed, wifiKeyAliases()); key == "wifi" && found != "" {
 			word = found
 		}
 		s.set(word, v)
@@ -277,14 +277,14 @@ func (t *table) inline(key string, m map[string]any, line int) *table {
 	return s
 }
 
-// rest tells of what nobody took.
-func (t *table) rest() {
+// reportUnknownKeys tells of what nobody took.
+func (t *tomlTable) reportUnknownKeys() {
 	left := map[string]int{}
-	for key, v := range t.m {
-		left[t.name+key] = v.line
+	for key, v := range t.values {
+		left[t.keyPrefix+key] = v.line
 	}
-	for key, list := range t.subs {
-		left[t.name+key] = list[0].line
+	for key, list := range t.children {
+		left[t.keyPrefix+key] = list[0].line
 	}
 	names := slices.SortedFunc(maps.Keys(left), func(a, b string) int {
 		if left[a] != left[b] {
@@ -293,6 +293,6 @@ func (t *table) rest() {
 		return strings.Compare(a, b)
 	})
 	for _, name := range names {
-		t.p.note(Problem{Line: left[name], Field: fmt.Sprintf("%.40s", name), Code: Unknown})
+		t.problems.add(Problem{Line: left[name], Field: fmt.Sprintf("%.40s", name), Code: CodeUnknownKey})
 	}
 }

@@ -8,84 +8,84 @@ import (
 
 // The two files that people write by hand, with whatever editor is there.
 const (
-	wifiFile  = "redhen-wifi.txt"
-	resetFile = "redhen-reset.txt"
+	wifiFile          = "redhen-wifi.txt"
+	passwordResetFile = "redhen-reset.txt"
 )
 
 // readWifiText reads Wi-Fi networks. Either lines "name: …", "password: …",
 // "country: …", "hidden: yes", each name beginning a new network; or just the name
 // on one line and the password on the next. Lines that begin with # mean nothing.
-func readWifiText(b []byte, p *problems) (s Seed) {
-	lines := textLines(b)
+func readWifiText(b []byte, p *problemList) (s Seed) {
+	lines := parseTextLines(b)
 	if len(lines) == 0 {
-		p.broken(Problem{Code: Empty})
+		p.addLostSetting(Problem{Code: CodeEmptyFile})
 		return s
 	}
 	if !slices.ContainsFunc(lines, func(l textLine) bool { return l.key != "" }) {
-		if n := maybeNoRemark(b); n > 0 && len(lines) == 1 {
-			p.broken(Problem{Line: n, Code: Unsure})
+		if n := findAmbiguousComment(b); n > 0 && len(lines) == 1 {
+			p.addLostSetting(Problem{Line: n, Code: CodeAmbiguousValue})
 			return s
 		}
-		return readTwoLines(lines, p)
+		return readNameAndPassword(lines, p)
 	}
-	if len(lines) == 2 && lines[0].key == "" && !lines[0].labelled() && lines[1].key == "password" && lines[1].labelled() {
+	if len(lines) == 2 && lines[0].key == "" && !lines[0].hasLabel() && lines[1].key == "password" && lines[1].hasLabel() {
 		lines[0].key = "name"
 	}
-	var names []int // where networks begin
+	var starts []int // where networks begin
 	for i, l := range lines {
 		if l.key == "name" {
-			names = append(names, i)
+			starts = append(starts, i)
 		}
 	}
 	switch {
-	case len(names) == 1:
-		names[0] = 0 // of one network the lines may come in any order
-	case len(names) > 1 && lines[0].key == "password":
-		p.broken(Problem{Line: lines[0].number, Code: PasswordFirst})
+	case len(starts) == 1:
+		starts[0] = 0 // of one network the lines may come in any order
+	case len(starts) > 1 && lines[0].key == "password":
+		p.addLostSetting(Problem{Line: lines[0].number, Code: CodePasswordBeforeName})
 		return s
 	}
-	for i, from := range names {
+	for i, from := range starts {
 		to := len(lines)
-		if i+1 < len(names) {
-			to = names[i+1]
+		if i+1 < len(starts) {
+			to = starts[i+1]
 		}
-		readBlock(lines[from:to], &s, p)
+		readNetworkBlock(lines[from:to], &s, p)
 	}
-	if len(s.Wifi) == 0 && !p.lost {
-		p.broken(Problem{Code: NoNetwork})
+	if len(s.Wifi) == 0 && !p.settingLost {
+		p.addLostSetting(Problem{Code: CodeNoNetwork})
 	}
 	return s
 }
 
-// readBlock reads the lines of one network.
-func readBlock(lines []textLine, s *Seed, p *problems) {
+// readNetworkBlock reads the lines of one network.
+func readNetworkBlock(lines []textLine, s *Seed, p *problemList) {
 	var w Wifi
-	ok, odd := true, false
+	ok, hasUnknownLine := true, false
 	for _, l := range lines {
-		if (l.key == "name" || l.key == "password") && !l.sure(l.key == "name", p) {
+		if (l.key == "name" || l.key == "password") && !l.checkUnambiguous(l.key == "name", p) {
 			ok = false
 			continue
 		}
 		switch l.key {
 		case "name":
-			ok = p.text(l.number, "name", l.value, checkSSID, &w.SSID) && ok
+			ok = p.parseField(l.number, "name", l.value, checkSSID, &w.SSID) && ok
 		case "password":
-			if wrong := w.setKey(l.value); wrong != "" {
-				p.broken(Problem{Line: l.number, Code: wrong})
+			if code := w.setPassword(l.value); code != "" {
+				p.addLostSetting(Problem{Line: l.number, Code: code})
 				ok = false
 			}
 		case "hidden":
 			w.Hidden = isYes(l.value)
 		case "country":
-			p.text(l.number, "country", l.value, checkCountry, &w.Country)
+			p.parseField(l.number, "country", l.value, checkCountry, &w.Country)
 			s.Country = w.Country
 		default:
-			p.broken(Problem{Line: l.number, Code: OddLine})
-			odd = true
+			p.addLostSetting(Problem{Line: l.number, Code: CodeUnrecognizedLine})
+			hasUnknownLine = true
 		}
 	}
-	if ok && odd && w.Open() { // the odd line may be its password
-		p.broken(Problem{Line: lines[0].number, Network: w.SSID, Code: MaybeLocked})
+	if ok && hasUnknownLine && w.Open() { // the odd line may be its password
+		p.addLostSetting(Problem{Line: lines[0].number, Network: w.SSID, Code: CodePasswordUnrecognized})
 		return
 	}
 	if ok && w.SSID != "" {
@@ -93,36 +93,36 @@ func readBlock(lines []textLine, s *Seed, p *problems) {
 	}
 }
 
-func readTwoLines(lines []textLine, p *problems) (s Seed) {
-	if len(lines) > 1 && lines[0].labelled() && lines[1].labelled() {
-		p.broken(Problem{Line: lines[0].number, Code: OddLine})
+func readNameAndPassword(lines []textLine, p *problemList) (s Seed) {
+	if len(lines) > 1 && lines[0].hasLabel() && lines[1].hasLabel() {
+		p.addLostSetting(Problem{Line: lines[0].number, Code: CodeUnrecognizedLine})
 		return s
 	}
-	if !lines[0].sure(true, p) || len(lines) > 1 && !lines[1].sure(false, p) {
+	if !lines[0].checkUnambiguous(true, p) || len(lines) > 1 && !lines[1].checkUnambiguous(false, p) {
 		return s
 	}
 	var w Wifi
-	if !p.text(lines[0].number, "name", lines[0].value, checkSSID, &w.SSID) {
+	if !p.parseField(lines[0].number, "name", lines[0].value, checkSSID, &w.SSID) {
 		return s
 	}
 	if len(lines) > 1 {
-		if wrong := w.setKey(lines[1].value); wrong != "" {
-			p.broken(Problem{Line: lines[1].number, Code: wrong})
+		if code := w.setPassword(lines[1].value); code != "" {
+			p.addLostSetting(Problem{Line: lines[1].number, Code: code})
 			return s
 		}
 	}
 	if len(lines) > 2 {
-		p.note(Problem{Line: lines[2].number, Code: MoreLines})
+		p.add(Problem{Line: lines[2].number, Code: CodeExtraLines})
 	}
 	s.addWifi(w, p, lines[0].number)
 	return s
 }
 
-func readResetText(b []byte, p *problems) (s Seed) {
-	s.Reset.Wanted = true
-	for _, l := range textLines(b) {
+func readResetText(b []byte, p *problemList) (s Seed) {
+	s.PasswordReset.Requested = true
+	for _, l := range parseTextLines(b) {
 		if l.key == "password" {
-			p.text(l.number, "password", l.value, checkPassword, (*string)(&s.Reset.Password))
+			p.parseField(l.number, "password", l.value, checkKeeperPassword, (*string)(&s.PasswordReset.NewPassword))
 		}
 	}
 	return s
@@ -132,39 +132,39 @@ type textLine struct {
 	number int
 	key    string // name, password, country or hidden; empty when the line begins with none of them
 	value  string
-	typed  string // the whole line
+	raw    string // the whole line
 }
 
-// labelled reports whether a line looks as if its first words said what follows.
-func (l textLine) labelled() bool {
-	first, _, more := strings.Cut(l.typed, " ")
-	return unquote(l.typed) == l.typed && (strings.Contains(l.typed, ": ") || strings.Contains(l.typed, " = ") || more && keyWord(first) != "")
+// hasLabel reports whether a line looks as if its first words said what follows.
+func (l textLine) hasLabel() bool {
+	first, _, more := strings.Cut(l.raw, " ")
+	return unquote(l.raw) == l.raw && (strings.Contains(l.raw, ": ") || strings.Contains(l.raw, " = ") || more && canonicalTextKey(first) != "")
 }
 
-// sure reports whether a name or a password can be meant in one way only, and notes it if not.
-func (l textLine) sure(name bool, p *problems) bool {
-	quoted := !strings.HasSuffix(l.typed, l.value)
-	more := strings.Contains(l.value, " # ") || name && (holdsPassword(l.value) || strings.Contains(l.value, "\t") || strings.HasSuffix(l.value, ";;")) // the text of a QR code ends so
-	if p.doubtful(l.number) || more && !quoted {
-		p.broken(Problem{Line: l.number, Code: Unsure})
+// checkUnambiguous reports whether a name or a password can be meant in one way only, and notes it if not.
+func (l textLine) checkUnambiguous(isName bool, p *problemList) bool {
+	quoted := !strings.HasSuffix(l.raw, l.value)
+	hasExtraText := strings.Contains(l.value, " # ") || isName && (containsPasswordSetting(l.value) || strings.Contains(l.value, "\t") || strings.HasSuffix(l.value, ";;")) // the text of a QR code ends so
+	if p.hasAmbiguousEncoding(l.number) || hasExtraText && !quoted {
+		p.addLostSetting(Problem{Line: l.number, Code: CodeAmbiguousValue})
 		return false
 	}
 	return true
 }
 
-// maybeNoRemark returns the first line that may be a name or a password that begins with #, 0
+// findAmbiguousComment returns the first line that may be a name or a password that begins with #, 0
 // for none.
-func maybeNoRemark(b []byte) int {
+func findAmbiguousComment(b []byte) int {
 	return 1 + slices.IndexFunc(strings.Split(string(b), "\n"), func(line string) bool {
-		rest, marked := strings.CutPrefix(trim(line), "#")
-		return marked && strings.Trim(rest, "#") != "" && rest == trim(rest)
+		rest, marked := strings.CutPrefix(trimBlanks(line), "#")
+		return marked && strings.Trim(rest, "#") != "" && rest == trimBlanks(rest)
 	})
 }
 
-// keyWord finds the word of ours that people have others for.
-func keyWord(s string) string {
+// canonicalTextKey finds the word of ours that people have others for.
+func canonicalTextKey(s string) string {
 	s, _, _ = strings.Cut(s, "(") // "Name (SSID)", as it stands on routers
-	switch word := find(s, wifiWords()); word {
+	switch word := matchKey(s, wifiKeyAliases()); word {
 	case "ssid":
 		return "name"
 	case "passphrase":
@@ -175,17 +175,17 @@ func keyWord(s string) string {
 	return ""
 }
 
-func textLines(b []byte) (all []textLine) {
+func parseTextLines(b []byte) (all []textLine) {
 	for i, line := range strings.Split(string(b), "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' || strings.EqualFold(line, "[[wifi]]") {
 			continue
 		}
-		l := textLine{number: i + 1, value: unquote(line), typed: line}
+		l := textLine{number: i + 1, value: unquote(line), raw: line}
 		if at := strings.IndexAny(line, ":=："); at >= 0 {
-			if l.key = keyWord(line[:at]); l.key != "" {
-				_, sign := utf8.DecodeRuneInString(line[at:])
-				l.value = unquote(strings.TrimSpace(line[at+sign:]))
+			if l.key = canonicalTextKey(line[:at]); l.key != "" {
+				_, sepLen := utf8.DecodeRuneInString(line[at:])
+				l.value = unquote(strings.TrimSpace(line[at+sepLen:]))
 			}
 		}
 		all = append(all, l)

@@ -9,168 +9,168 @@ import (
 
 // Kind is a kind of file.
 type Kind struct {
-	Name    string // as the table in raftnode/DESIGN.md calls it
-	Pattern string // of its path below the state directory, for path.Match
-	What    string
-	Life    Life
-	Note    Note
-	Passing bool // nothing is lost with it, and a start needs none
+	Name        string // as the table in raftnode/DESIGN.md calls it
+	Pattern     string // of its path below the state directory, for path.Match
+	Description string
+	Scope       Scope
+	Backup      BackupPolicy
+	Transient   bool // nothing is lost with it, and a start needs none
 }
 
-// Life says to what a file belongs.
-type Life int
+// Scope says to what a file belongs.
+type Scope int
 
 // The lives.
 const (
-	OfCircle   Life = iota // the box has it from its circle or its keeper; it goes when the box begins anew
-	OfComputer             // it stays when the box begins anew
+	ScopeCircle  Scope = iota // the box has it from its circle or its keeper; it goes when the box begins anew
+	ScopeMachine              // it stays when the box begins anew
 )
 
-// Note says whether a file is a note with a spare (package onefile), and what it means when it is missing.
-type Note int
+// BackupPolicy says whether a file is a note with a spare (package onefile), and what it means when it is missing.
+type BackupPolicy int
 
 // The sorts of notes.
 const (
-	NoNote    Note = iota
-	Lasting        // it has one name, and nobody removes it within its life: if it is missing, it was lost
-	ForAWhile      // it may be missing at any time
+	NoBackup          BackupPolicy = iota
+	BackedUpPermanent              // it has one name, and nobody removes it within its life: if it is missing, it was lost
+	BackedUpRemovable              // it may be missing at any time
 )
 
 // Kinds returns all kinds of files.
 func Kinds() []Kind {
 	const (
-		shard  = Shards + "/*"
-		state  = shard + DotDB
-		aside  = DotDamaged + "*"
-		hashes = Chunks + "/[0-9a-f][0-9a-f]"
+		shard       = ShardsDir + "/*"
+		state       = shard + SuffixDB
+		quarantined = SuffixQuarantined + "*"
+		hashes      = ChunksDir + "/[0-9a-f][0-9a-f]"
 	)
 	return []Kind{
-		{Name: "key", Pattern: Key, What: "the box's key: PKCS #8 in PEM, as openssl reads it"},
-		{Name: "spare key", Pattern: SpareKey, What: "the same once more"},
-		{Name: "key aside", Pattern: Key + aside, What: "a key file that did not hold the box's key"},
-		{Name: "plate", Pattern: Plate, What: "the box's names and friends, signed, for when the directory cannot be read"},
-		{Name: "former", Pattern: Former + "*", What: "a folder with all that the box had when it was stuck and began anew"},
+		{Name: "key", Pattern: KeyFile, Description: "the box's key: PKCS #8 in PEM, as openssl reads it"},
+		{Name: "spare key", Pattern: BackupKeyFile, Description: "the same once more"},
+		{Name: "key aside", Pattern: KeyFile + quarantined, Description: "a key file that did not hold the box's key"},
+		{Name: "plate", Pattern: NameplateFile, Description: "the box's names and friends, signed, for when the directory cannot be read"},
+		{Name: "former", Pattern: PreResetDirPrefix + "*", Description: "a folder with all that the box had when it was stuck and began anew"},
 
-		{Name: "log", Pattern: Log + "/*" + DotSegment, What: "a segment of the raft log of all replicas"},
-		{Name: "log aside", Pattern: Log + aside + "/*" + DotSegment, What: "a segment of a log that was found damaged"},
+		{Name: "log", Pattern: RaftLogDir + "/*" + SuffixLogSegment, Description: "a segment of the raft log of all replicas"},
+		{Name: "log aside", Pattern: RaftLogDir + quarantined + "/*" + SuffixLogSegment, Description: "a segment of a log that was found damaged"},
 
-		{Name: "state", Pattern: state, What: "a replica's catalog or directory"},
-		{Name: "state aside", Pattern: state + aside, What: "a state that was found damaged"},
-		{Name: "branch", Pattern: shard + DotBranch, What: "a state that gave way, until what it has is home"},
-		{Name: "branch aside", Pattern: shard + DotBranch + aside, What: "a branch that was found damaged"},
+		{Name: "state", Pattern: state, Description: "a replica's catalog or directory"},
+		{Name: "state aside", Pattern: state + quarantined, Description: "a state that was found damaged"},
+		{Name: "branch", Pattern: shard + SuffixBranch, Description: "a state that gave way, until what it has is home"},
+		{Name: "branch aside", Pattern: shard + SuffixBranch + quarantined, Description: "a branch that was found damaged"},
 
-		{Name: "counts", Pattern: Shards + "/" + Counts, What: "where the logs of the other boxes were known to end", Note: ForAWhile},
-		{Name: "used", Pattern: shard + DotUsed, What: "the highest replica number that the box gave up", Note: ForAWhile},
-		{Name: "numberless", Pattern: Shards + "/" + Numberless, What: "says that the box has lost its notes of used numbers"},
-		{Name: "second", Pattern: state + DotSecond, What: "the second copy of a state, a little behind it"},
-		{Name: "loss", Pattern: shard + DotLoss, What: "what was lost with a state that was restored in part"},
-		{Name: "lost", Pattern: state + DotLost, What: "says that a replica's votes are lost"},
-		{Name: "reset", Pattern: state + DotReset, What: "the index at which a replica's log is about to begin anew"},
-		{Name: "era", Pattern: shard + DotEra, What: "an era that is about to begin", Note: ForAWhile},
-		{Name: "way", Pattern: Shards + "/" + Way, What: "says that the box is giving way to another branch", Note: ForAWhile},
-		{Name: "ended", Pattern: shard + DotEnded, What: "since when a space is known to be ended", Note: ForAWhile},
+		{Name: "counts", Pattern: ShardsDir + "/" + WatermarksFile, Description: "where the logs of the other boxes were known to end", Backup: BackedUpRemovable},
+		{Name: "used", Pattern: shard + SuffixUsedReplicaID, Description: "the highest replica number that the box gave up", Backup: BackedUpRemovable},
+		{Name: "numberless", Pattern: ShardsDir + "/" + ReplicaIDsLostFile, Description: "says that the box has lost its notes of used numbers"},
+		{Name: "second", Pattern: state + SuffixStateBackup, Description: "the second copy of a state, a little behind it"},
+		{Name: "loss", Pattern: shard + SuffixLossReport, Description: "what was lost with a state that was restored in part"},
+		{Name: "lost", Pattern: state + SuffixLogLost, Description: "says that a replica's votes are lost"},
+		{Name: "reset", Pattern: state + SuffixLogReset, Description: "the index at which a replica's log is about to begin anew"},
+		{Name: "era", Pattern: shard + SuffixPendingEra, Description: "an era that is about to begin", Backup: BackedUpRemovable},
+		{Name: "way", Pattern: ShardsDir + "/" + PendingMergeFile, Description: "says that the box is giving way to another branch", Backup: BackedUpRemovable},
+		{Name: "ended", Pattern: shard + SuffixSpaceEnded, Description: "since when a space is known to be ended", Backup: BackedUpRemovable},
 
-		{Name: "snapshot", Pattern: state + DotSnapshot + "*", What: "a state for another box to fetch", Passing: true},
-		{Name: "received", Pattern: state + DotReceived + "*", What: "a snapshot that is being fetched", Passing: true},
-		{Name: "rebuilt", Pattern: state + DotRebuilt, What: "a state that is being fetched to heal with", Passing: true},
-		{Name: "theirs", Pattern: shard + DotTheirs, What: "another box's state, to compare with or to go on from"},
-		{Name: "mine", Pattern: shard + DotTheirs + DotMine, What: "a branch that is being written", Passing: true},
+		{Name: "snapshot", Pattern: state + SuffixSnapshot + "*", Description: "a state for another box to fetch", Transient: true},
+		{Name: "received", Pattern: state + SuffixReceivedSnapshot + "*", Description: "a snapshot that is being fetched", Transient: true},
+		{Name: "rebuilt", Pattern: state + SuffixRebuiltState, Description: "a state that is being fetched to heal with", Transient: true},
+		{Name: "theirs", Pattern: shard + SuffixPeerState, Description: "another box's state, to compare with or to go on from"},
+		{Name: "mine", Pattern: shard + SuffixPeerState + SuffixPartialBranch, Description: "a branch that is being written", Transient: true},
 
-		{Name: "journal", Pattern: Journals + "/*" + DotDB, What: "the writes to a space that are not decided yet"},
-		{Name: "journal copy", Pattern: shard + DotJournal, What: "the same bytes as a journal"},
-		{Name: "third journal", Pattern: Chunks + "/*" + DotJournal, What: "those bytes once more, for which no answer waits"},
-		{Name: "journal aside", Pattern: Journals + "/*" + DotDB + aside, What: "a journal that was found damaged"},
+		{Name: "journal", Pattern: JournalsDir + "/*" + SuffixDB, Description: "the writes to a space that are not decided yet"},
+		{Name: "journal copy", Pattern: shard + SuffixJournal, Description: "the same bytes as a journal"},
+		{Name: "third journal", Pattern: ChunksDir + "/*" + SuffixJournal, Description: "those bytes once more, for which no answer waits"},
+		{Name: "journal aside", Pattern: JournalsDir + "/*" + SuffixDB + quarantined, Description: "a journal that was found damaged"},
 
-		{Name: "chunk", Pattern: hashes + "/*", What: "bytes of files, named by their hash"},
-		{Name: "chunk aside", Pattern: Chunks + "/" + BadChunks + "/*", What: "a chunk that was found damaged"},
-		{Name: "leases", Pattern: Chunks + "/" + Leases, What: "the chunks that are kept for writes under way"},
-		{Name: "condemned", Pattern: Chunks + "/" + Condemned, What: "since when nothing names a chunk"},
-		{Name: "running", Pattern: Running, What: "for how long the box has run in all", Note: Lasting},
-		{Name: "scrub", Pattern: Scrub, What: "how far the scrub is, and what it found", Note: Lasting},
+		{Name: "chunk", Pattern: hashes + "/*", Description: "bytes of files, named by their hash"},
+		{Name: "chunk aside", Pattern: ChunksDir + "/" + CorruptChunksDir + "/*", Description: "a chunk that was found damaged"},
+		{Name: "leases", Pattern: ChunksDir + "/" + LeasesFile, Description: "the chunks that are kept for writes under way"},
+		{Name: "condemned", Pattern: ChunksDir + "/" + UnreferencedChunksFile, Description: "since when nothing names a chunk"},
+		{Name: "running", Pattern: UptimeFile, Description: "for how long the box has run in all", Backup: BackedUpPermanent},
+		{Name: "scrub", Pattern: ScrubProgressFile, Description: "how far the scrub is, and what it found", Backup: BackedUpPermanent},
 
-		{Name: "names", Pattern: shard + DotNames, What: "the names in a large space as they once were, for searches", Passing: true},
-		{Name: "facts", Pattern: Prints + "/*" + DotFacts, What: "when each photo of a space was taken, and where its print is"},
-		{Name: "prints", Pattern: Prints + "/*" + DotPrints, What: "a small picture of each photo of a space"},
+		{Name: "names", Pattern: shard + SuffixNameIndex, Description: "the names in a large space as they once were, for searches", Transient: true},
+		{Name: "facts", Pattern: ThumbnailsDir + "/*" + SuffixPhotoMetadata, Description: "when each photo of a space was taken, and where its print is"},
+		{Name: "prints", Pattern: ThumbnailsDir + "/*" + SuffixThumbnails, Description: "a small picture of each photo of a space"},
 
-		{Name: "members", Pattern: Members, What: "who the members were, for when the directory cannot be read", Note: Lasting},
-		{Name: "addresses", Pattern: Addresses, What: "where the other boxes were reached", Note: Lasting},
-		{Name: "tickets", Pattern: Tickets, What: "the secrets of the invites that this box made", Note: Lasting},
-		{Name: "last run", Pattern: LastRun, What: "when the box last ran, by which it notices a restore", Note: ForAWhile},
-		{Name: "marker", Pattern: Marker, What: "a file whose ctime shows whether the directory was copied", Passing: true},
-		{Name: "copies", Pattern: Copies, What: "when each house had everything last", Note: Lasting},
-		{Name: "logouts", Pattern: Logouts, What: "the sessions that were ended at this box; the directory has them, too", Note: Lasting},
-		{Name: "logins", Pattern: Logins, What: "hashes of the addresses at which people logged in", Note: Lasting},
-		{Name: "pick", Pattern: Pick, What: "with which branch of the circle the keeper goes on", Note: Lasting},
-		{Name: "drill", Pattern: Drill, What: "the report of the last fire drill", Note: Lasting},
-		{Name: "relays", Pattern: Relays, What: "the rented relays that the keeper named, a line for each", Note: Lasting},
-		{Name: "strangers", Pattern: Strangers, What: "whether strangers may help the boxes to find each other", Note: Lasting},
-		{Name: "visitors", Pattern: Visitors, What: "whether this box serves visitors, or only passes them on", Note: Lasting},
-		{Name: "imports", Pattern: Imports, What: "the imports of photos that this box is doing, and how the last ones ended", Note: ForAWhile},
-		{Name: "told", Pattern: Told, What: "the faults of which this box has told its keeper by itself", Note: ForAWhile},
-		{Name: "ended links", Pattern: EndedLinks, What: "the links that were ended at this box, until the circle has heard of it", Note: ForAWhile},
-		{Name: "torch", Pattern: Torch, What: "for how long inheritances have waited, and signs of life that the circle has yet to hear", Note: ForAWhile},
-		{Name: "sent", Pattern: Sent, What: "how many bytes visitors got of this box lately", Note: ForAWhile},
-		{Name: "wish", Pattern: Wish, What: "a free name that this box has asked for", Note: ForAWhile},
+		{Name: "members", Pattern: MembersFile, Description: "who the members were, for when the directory cannot be read", Backup: BackedUpPermanent},
+		{Name: "addresses", Pattern: PeerAddressesFile, Description: "where the other boxes were reached", Backup: BackedUpPermanent},
+		{Name: "tickets", Pattern: TicketsFile, Description: "the secrets of the invites that this box made", Backup: BackedUpPermanent},
+		{Name: "last run", Pattern: LastRunFile, Description: "when the box last ran, by which it notices a restore", Backup: BackedUpRemovable},
+		{Name: "marker", Pattern: RestoreMarkerFile, Description: "a file whose ctime shows whether the directory was copied", Transient: true},
+		{Name: "copies", Pattern: LastInSyncFile, Description: "when each house had everything last", Backup: BackedUpPermanent},
+		{Name: "logouts", Pattern: RevokedSessionsFile, Description: "the sessions that were ended at this box; the directory has them, too", Backup: BackedUpPermanent},
+		{Name: "logins", Pattern: LoginAddressesFile, Description: "hashes of the addresses at which people logged in", Backup: BackedUpPermanent},
+		{Name: "pick", Pattern: BranchChoiceFile, Description: "with which branch of the circle the keeper goes on", Backup: BackedUpPermanent},
+		{Name: "drill", Pattern: DrillReportFile, Description: "the report of the last fire drill", Backup: BackedUpPermanent},
+		{Name: "relays", Pattern: RelaysFile, Description: "the rented relays that the keeper named, a line for each", Backup: BackedUpPermanent},
+		{Name: "strangers", Pattern: PublicDHTSwitchFile, Description: "whether strangers may help the boxes to find each other", Backup: BackedUpPermanent},
+		{Name: "visitors", Pattern: ServeVisitorsSwitchFile, Description: "whether this box serves visitors, or only passes them on", Backup: BackedUpPermanent},
+		{Name: "imports", Pattern: ImportJobsFile, Description: "the imports of photos that this box is doing, and how the last ones ended", Backup: BackedUpRemovable},
+		{Name: "told", Pattern: ReportedAlertsFile, Description: "the faults of which this box has told its keeper by itself", Backup: BackedUpRemovable},
+		{Name: "ended links", Pattern: RevokedLinksFile, Description: "the links that were ended at this box, until the circle has heard of it", Backup: BackedUpRemovable},
+		{Name: "torch", Pattern: HandoverFile, Description: "for how long inheritances have waited, and signs of life that the circle has yet to hear", Backup: BackedUpRemovable},
+		{Name: "sent", Pattern: VisitorTrafficFile, Description: "how many bytes visitors got of this box lately", Backup: BackedUpRemovable},
+		{Name: "wish", Pattern: RequestedDomainFile, Description: "a free name that this box has asked for", Backup: BackedUpRemovable},
 
-		{Name: "seed", Pattern: Seed, What: "the settings of the card", Life: OfComputer, Note: Lasting},
-		{Name: "anew", Pattern: Anew, What: "says that the box begins anew, until nothing of its circle is left", Life: OfComputer},
-		{Name: "installed", Pattern: Installed, What: "what an update installed, over the restart", Life: OfComputer, Note: ForAWhile},
-		{Name: "release", Pattern: Updates + "/" + Release, What: "the last update file, for friends", Life: OfComputer},
-		{Name: "offer", Pattern: Updates + "/" + Offer, What: "which release that is", Life: OfComputer, Note: Lasting},
-		{Name: "update notes", Pattern: Updates + "/" + UpdateNotes, What: "which updates were put off, or did not do well", Life: OfComputer, Note: Lasting},
-		{Name: "arriving", Pattern: Updates + "/" + Arriving + "*", What: "an update file that is coming in", Life: OfComputer, Passing: true},
-		{Name: "crash", Pattern: Crash, What: "why the program died soon after its start", Life: OfComputer, Passing: true},
-		{Name: "lock", Pattern: Lock, What: "held by the one program that runs on the directory", Life: OfComputer, Passing: true},
-		{Name: "socket", Pattern: Socket, What: "where commands reach the program", Life: OfComputer, Passing: true},
+		{Name: "seed", Pattern: SeedConfigFile, Description: "the settings of the card", Scope: ScopeMachine, Backup: BackedUpPermanent},
+		{Name: "anew", Pattern: PendingResetFile, Description: "says that the box begins anew, until nothing of its circle is left", Scope: ScopeMachine},
+		{Name: "installed", Pattern: InstalledUpdateFile, Description: "what an update installed, over the restart", Scope: ScopeMachine, Backup: BackedUpRemovable},
+		{Name: "release", Pattern: UpdatesDir + "/" + LastUpdateFile, Description: "the last update file, for friends", Scope: ScopeMachine},
+		{Name: "offer", Pattern: UpdatesDir + "/" + LastUpdateInfoFile, Description: "which release that is", Scope: ScopeMachine, Backup: BackedUpPermanent},
+		{Name: "update notes", Pattern: UpdatesDir + "/" + UpdateHistoryFile, Description: "which updates were put off, or did not do well", Scope: ScopeMachine, Backup: BackedUpPermanent},
+		{Name: "arriving", Pattern: UpdatesDir + "/" + IncomingUpdatePrefix + "*", Description: "an update file that is coming in", Scope: ScopeMachine, Transient: true},
+		{Name: "crash", Pattern: CrashReportFile, Description: "why the program died soon after its start", Scope: ScopeMachine, Transient: true},
+		{Name: "lock", Pattern: LockFile, Description: "held by the one program that runs on the directory", Scope: ScopeMachine, Transient: true},
+		{Name: "socket", Pattern: ControlSocket, Description: "where commands reach the program", Scope: ScopeMachine, Transient: true},
 
-		spare(OfCircle),
+		backupKind(ScopeCircle),
 	}
 }
 
-// spare is the kind of what stands beside a file of another kind, in that one's life.
-func spare(l Life) Kind {
-	return Kind{Name: "spare", Pattern: "*" + DotNew, What: "the checked copy of a note, or a file that gets its name when it is whole", Life: l, Passing: true}
+// backupKind is the kind of what stands beside a file of another kind, in that one's life.
+func backupKind(l Scope) Kind {
+	return Kind{Name: "spare", Pattern: "*" + SuffixNew, Description: "the checked copy of a note, or a file that gets its name when it is whole", Scope: l, Transient: true}
 }
 
 // KindOf returns the kind of the file with a path below the state directory, written with slashes.
 func KindOf(file string) (k Kind, known bool) {
-	if strings.HasPrefix(file, Former) {
+	if strings.HasPrefix(file, PreResetDirPrefix) {
 		file, _, _ = strings.Cut(file, "/")
 	}
-	if whole, is := strings.CutSuffix(file, DotNew); is {
-		if k, known = KindOf(whole); known {
-			k = spare(k.Life)
+	if original, ok := strings.CutSuffix(file, SuffixNew); ok {
+		if k, known = KindOf(original); known {
+			k = backupKind(k.Scope)
 		}
 		return k, known
 	}
 	for _, k := range Kinds() {
-		if is, _ := path.Match(k.Pattern, file); is { // the patterns are good ones
+		if ok, _ := path.Match(k.Pattern, file); ok { // the patterns are good ones
 			return k, true
 		}
 	}
 	return Kind{}, false
 }
 
-// Tops returns patterns for the files and folders in the state directory itself that
+// TopLevelPatterns returns patterns for the files and folders in the state directory itself that
 // belong to a life. No folder has files of both.
-func (l Life) Tops() []string {
-	var tops []string
+func (l Scope) TopLevelPatterns() []string {
+	var patterns []string
 	for _, k := range Kinds() {
-		if top, _, _ := strings.Cut(k.Pattern, "/"); k.Life == l && k != spare(l) && !slices.Contains(tops, top) {
-			tops = append(tops, top)
+		if top, _, _ := strings.Cut(k.Pattern, "/"); k.Scope == l && k != backupKind(l) && !slices.Contains(patterns, top) {
+			patterns = append(patterns, top)
 		}
 	}
-	return tops
+	return patterns
 }
 
-// Strays returns the files of a state directory that are of no kind. It passes over what it cannot read.
-func Strays(dir fs.FS) []string {
-	var strays []string
+// UnknownFiles returns the files of a state directory that are of no kind. It passes over what it cannot read.
+func UnknownFiles(dir fs.FS) []string {
+	var unknown []string
 	fs.WalkDir(dir, ".", func(file string, e fs.DirEntry, err error) error {
 		if _, known := KindOf(file); err == nil && !e.IsDir() && !known {
-			strays = append(strays, file)
+			unknown = append(unknown, file)
 		}
 		return nil
 	})
-	return strays
+	return unknown
 }

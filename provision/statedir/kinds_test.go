@@ -9,7 +9,7 @@ import (
 	"redhen/provision/statedir"
 )
 
-func TestNoKindHidesAnother(t *testing.T) {
+func TestKinds_NoPatternShadowsAnother(t *testing.T) {
 	names := map[string]bool{}
 	for _, want := range statedir.Kinds() {
 		file := strings.NewReplacer("*.new", "members.new", "*", "17", "[0-9a-f]", "c").Replace(want.Pattern)
@@ -20,21 +20,21 @@ func TestNoKindHidesAnother(t *testing.T) {
 	}
 }
 
-func TestNoFolderBelongsToBothLives(t *testing.T) {
-	for _, top := range statedir.OfCircle.Tops() {
-		if slices.Contains(statedir.OfComputer.Tops(), top) {
+func TestScope_NoDirectoryInBothScopes(t *testing.T) {
+	for _, top := range statedir.ScopeCircle.TopLevelPatterns() {
+		if slices.Contains(statedir.ScopeMachine.TopLevelPatterns(), top) {
 			t.Errorf("%s goes when the box begins anew, and has files of the computer", top)
 		}
 	}
 }
 
-func TestStraysAreFound(t *testing.T) {
+func TestUnknownFiles_ListsUnmatchedPaths(t *testing.T) {
 	want := []string{"chunks/xy/1", "notes", "notes.new", "shards/1-2.db.bak"}
 	dir := fstest.MapFS{}
 	for _, file := range append([]string{"box.key", "seed.toml.new", "chunks/0a/3.new", "raftlog.damaged-5/1.seg", "shards/1-2.db.lost"}, want...) {
 		dir[file] = &fstest.MapFile{}
 	}
-	if got := statedir.Strays(dir); !slices.Equal(got, want) {
+	if got := statedir.UnknownFiles(dir); !slices.Equal(got, want) {
 		t.Errorf("strays: %q; want %q", got, want)
 	}
 }

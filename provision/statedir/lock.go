@@ -11,12 +11,12 @@ import (
 // ErrInUse says that another process runs on the state directory.
 var ErrInUse = errors.New("another redhen runs on this state directory")
 
-// Acquire makes the state directory this process's own until unlock.
-func Acquire(dir string) (unlock func(), err error) {
+// AcquireLock makes the state directory this process's own until unlock.
+func AcquireLock(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("state directory: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, Lock), os.O_CREATE|os.O_RDWR, 0o600)
+	f, err := os.OpenFile(filepath.Join(dir, LockFile), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("state directory: %w", err)
 	}

@@ -6,107 +6,107 @@ package statedir
 
 // Names in the state directory itself. [Kinds] says what each is.
 const (
-	Key        = "box.key"
-	SpareKey   = "spare.key"
-	Plate      = "plate"
-	Members    = "members"
-	Addresses  = "addresses"
-	Tickets    = "tickets"
-	Copies     = "copies"
-	LastRun    = "last-run"
-	Marker     = "marker"
-	Logouts    = "logouts"
-	EndedLinks = "ended-links"
-	Logins     = "logins"
-	Pick       = "pick"
-	Imports    = "imports"
-	Drill      = "drill"
-	Relays     = "relays"
-	Strangers  = "strangers"
-	Visitors   = "visitors"
-	Sent       = "sent"
-	Wish       = "wished-name"
-	Told       = "told"
-	Torch      = "torch"
-	Running    = "running"
-	Scrub      = "scrub"
-	Seed       = "seed.toml"
-	Installed  = "update.json"
-	Anew       = "anew"
-	Crash      = "crash"
-	Lock       = "lock"
-	Socket     = "redhen.sock"
+	KeyFile                 = "box.key"
+	BackupKeyFile           = "spare.key"
+	NameplateFile           = "plate"
+	MembersFile             = "members"
+	PeerAddressesFile       = "addresses"
+	TicketsFile             = "tickets"
+	LastInSyncFile          = "copies"
+	LastRunFile             = "last-run"
+	RestoreMarkerFile       = "marker"
+	RevokedSessionsFile     = "logouts"
+	RevokedLinksFile        = "ended-links"
+	LoginAddressesFile      = "logins"
+	BranchChoiceFile        = "pick"
+	ImportJobsFile          = "imports"
+	DrillReportFile         = "drill"
+	RelaysFile              = "relays"
+	PublicDHTSwitchFile     = "strangers"
+	ServeVisitorsSwitchFile = "visitors"
+	VisitorTrafficFile      = "sent"
+	RequestedDomainFile     = "wished-name"
+	ReportedAlertsFile      = "told"
+	HandoverFile            = "torch"
+	UptimeFile              = "running"
+	ScrubProgressFile       = "scrub"
+	SeedConfigFile          = "seed.toml"
+	InstalledUpdateFile     = "update.json"
+	PendingResetFile        = "anew"
+	CrashReportFile         = "crash"
+	LockFile                = "lock"
+	ControlSocket           = "redhen.sock"
 )
 
 // Folders in the state directory.
 const (
-	Log      = "raftlog"
-	Shards   = "shards"
-	Journals = "journal"
-	Chunks   = "chunks"
-	Prints   = "prints"
-	Updates  = "update"
-	Former   = "former-" // a day follows
+	RaftLogDir        = "raftlog"
+	ShardsDir         = "shards"
+	JournalsDir       = "journal"
+	ChunksDir         = "chunks"
+	ThumbnailsDir     = "prints"
+	UpdatesDir        = "update"
+	PreResetDirPrefix = "former-" // a day follows
 )
 
 // Names in Shards.
 const (
-	Counts     = "counts"
-	Way        = "way"
-	Numberless = "numberless"
+	WatermarksFile     = "counts"
+	PendingMergeFile   = "way"
+	ReplicaIDsLostFile = "numberless"
 )
 
 // Names in Chunks, beside a folder for each first byte of a hash.
 const (
-	Leases    = "leases"
-	Condemned = "condemned"
-	BadChunks = "damaged"
+	LeasesFile             = "leases"
+	UnreferencedChunksFile = "condemned"
+	CorruptChunksDir       = "damaged"
 )
 
 // Names in Updates.
 const (
-	Release     = "last.update"
-	Offer       = "last.json"
-	UpdateNotes = "notes.json"
-	Arriving    = "new-" // a number follows
+	LastUpdateFile       = "last.update"
+	LastUpdateInfoFile   = "last.json"
+	UpdateHistoryFile    = "notes.json"
+	IncomingUpdatePrefix = "new-" // a number follows
 )
 
 // Endings, by what they follow. Behind those with a dash stands a number.
 const (
 	// any name
-	DotNew     = ".new"
-	DotDamaged = ".damaged-"
+	SuffixNew         = ".new"
+	SuffixQuarantined = ".damaged-"
 
 	// a number, in Log
-	DotSegment = ".seg"
+	SuffixLogSegment = ".seg"
 
-	// a shard and a replica's number, in Shards; DotDB also a shard, in Journals
-	DotDB     = ".db"
-	DotBranch = ".branch"
+	// a shard and a replica's number, in Shards; SuffixDB also a shard, in Journals
+	SuffixDB     = ".db"
+	SuffixBranch = ".branch"
 
 	// a shard, in Shards
-	DotLoss   = ".loss"
-	DotUsed   = ".used"
-	DotEra    = ".era"
-	DotEnded  = ".ended"
-	DotNames  = ".names"
-	DotTheirs = ".theirs"
-	DotMine   = ".mine" // behind DotTheirs
+	SuffixLossReport    = ".loss"
+	SuffixUsedReplicaID = ".used"
+	SuffixPendingEra    = ".era"
+	SuffixSpaceEnded    = ".ended"
+	SuffixNameIndex     = ".names"
+	SuffixPeerState     = ".theirs"
+	SuffixPartialBranch = ".mine" // behind SuffixPeerState
 
 	// the copies of a journal: a shard, in Shards and in Chunks; kept aside, the name of the first
-	DotJournal = ".journal"
-	DotOther   = ".other"
-	DotThird   = ".third"
+	SuffixJournal       = ".journal"
+	SuffixSecondJournal = ".other"
+	SuffixThirdJournal  = ".third"
 
 	// a shard, in Prints
-	DotFacts  = ".facts"
-	DotPrints = ".prints"
+	SuffixPhotoMetadata = ".facts"
+	SuffixThumbnails    = ".prints"
 
 	// the name of a state
-	DotSecond   = ".second"
-	DotLost     = ".lost"
-	DotReset    = ".reset"
-	DotRebuilt  = ".rebuilt"
-	DotSnapshot = ".snapshot-"
-	DotReceived = ".received-"
+	SuffixStateBackup      = ".second"
+	SuffixLogLost          = ".lost"
+	SuffixLogReset         = ".reset"
+	SuffixRebuiltState     = ".rebuilt"
+	SuffixSnapshot         = ".snapshot-"
+	SuffixReceivedSnapshot = ".received-"
 )

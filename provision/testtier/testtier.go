@@ -19,8 +19,8 @@ import (
 	"time"
 )
 
-// Tool returns the path of a program that the test needs. A missing program fails the test.
-func Tool(t testing.TB, name string) string {
+// RequireTool returns the path of a program that the test needs. A missing program fails the test.
+func RequireTool(t testing.TB, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
 	if err != nil {
@@ -29,9 +29,9 @@ func Tool(t testing.TB, name string) string {
 	return path
 }
 
-// Limit checks a measured time or amount of memory. Such figures depend on the machine's load, so
+// CheckLimit checks a measured time or amount of memory. Such figures depend on the machine's load, so
 // only a benchmark fails when got exceeds limit. A test that shares the scenario logs the figure.
-func Limit[N ~int64](t testing.TB, what string, got, limit N) {
+func CheckLimit[N ~int64](t testing.TB, what string, got, limit N) {
 	t.Helper()
 	b, ok := t.(*testing.B)
 	if !ok {

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-func TestLimit_FailsOnlyABenchmarkAboveTheLimit(t *testing.T) {
-	Limit(t, "slow", 2*time.Second, time.Second)
+func TestCheckLimit_FailsOnlyABenchmarkAboveTheLimit(t *testing.T) {
+	CheckLimit(t, "slow", 2*time.Second, time.Second)
 	for got, wantFailed := range map[time.Duration]bool{time.Second: false, 2 * time.Second: true} {
 		var failed bool
 		testing.Benchmark(func(b *testing.B) {
-			Limit(b, "a step", got, time.Second)
+			CheckLimit(b, "a step", got, time.Second)
 			failed = b.Failed()
 		})
 		if failed != wantFailed {

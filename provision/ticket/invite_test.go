@@ -8,14 +8,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestALinkWithWordsIsALink: every box reads it as it reads one without, whatever the names.
-func TestALinkWithWordsIsALink(t *testing.T) {
-	tk, err := New(boxOf(1), NewSecret(), []netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:4717")}, nil)
+// TestLinkWithSender_ParsesLikePlainLink: every box reads it as it reads one without, whatever the names.
+func TestLinkWithSender_ParsesLikePlainLink(t *testing.T) {
+	tk, err := New(testBoxID(1), NewSecret(), []netip.AddrPort{netip.MustParseAddrPort("192.0.2.1:4717")}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, f := range []From{{"Ada Brown", "Riverside", "Mill Lane"}, {"", "", ""}, {"東京 & #1", "a=b?c#d", "Straße 12 <b>"}} {
-		link := tk.LinkFrom(f)
+	for _, f := range []Sender{{"Ada Brown", "Riverside", "Mill Lane"}, {"", "", ""}, {"東京 & #1", "a=b?c#d", "Straße 12 <b>"}} {
+		link := tk.LinkWithSender(f)
 		got, err := Parse(link)
 		if err != nil || got.Text() != tk.Text() {
 			t.Errorf("%s: %v", link, err)
@@ -25,7 +25,7 @@ func TestALinkWithWordsIsALink(t *testing.T) {
 			t.Errorf("%s: %v", link, err)
 			continue
 		}
-		if diff := cmp.Diff(f, FromOf(u.Query())); diff != "" {
+		if diff := cmp.Diff(f, SenderFromQuery(u.Query())); diff != "" {
 			t.Error(diff)
 		}
 	}

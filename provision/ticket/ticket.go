@@ -30,10 +30,10 @@ const (
 
 // What New and Parse refuse.
 var (
-	ErrInvalid    = errors.New("ticket: not valid")              // New was given what no ticket can carry
-	ErrNoTicket   = errors.New("ticket: this is not a ticket")   // nothing like one
-	ErrIncomplete = errors.New("ticket: the line is incomplete") // mistyped, or a part is missing
-	ErrVersion    = errors.New("ticket: made by a newer redhen")
+	ErrInvalid            = errors.New("ticket: not valid")              // New was given what no ticket can carry
+	ErrNotTicket          = errors.New("ticket: this is not a ticket")   // nothing like one
+	ErrIncomplete         = errors.New("ticket: the line is incomplete") // mistyped, or a part is missing
+	ErrUnsupportedVersion = errors.New("ticket: made by a newer redhen")
 )
 
 // Secret is the one-time secret. Whoever knows it may ask to join.
@@ -70,20 +70,20 @@ func New(inviter ident.BoxID, secret Secret, addrs []netip.AddrPort, relay *Rela
 	t := Ticket{Inviter: inviter, Secret: secret}
 	switch {
 	case inviter.PublicKey() == nil:
-		return Ticket{}, fmt.Errorf("%w: inviter: %w", ErrInvalid, ident.ErrBadBoxID)
+		return Ticket{}, fmt.Errorf("%w: inviter: %w", ErrInvalid, ident.ErrInvalidBoxID)
 	case secret == Secret{}:
 		return Ticket{}, fmt.Errorf("%w: no secret", ErrInvalid)
 	}
 	if relay != nil {
-		r := Relay{Box: relay.Box, Addr: plain(relay.Addr)}
-		if r.Box.PublicKey() == nil || r.Box == inviter || !dialable(r.Addr) {
+		r := Relay{Box: relay.Box, Addr: canonicalAddr(relay.Addr)}
+		if r.Box.PublicKey() == nil || r.Box == inviter || !isDialable(r.Addr) {
 			return Ticket{}, fmt.Errorf("%w: relay", ErrInvalid)
 		}
 		t.Relay = &r
 	}
 	for _, a := range addrs {
-		a = plain(a)
-		if dialable(a) && !slices.Contains(t.Addrs, a) && len(t.Addrs) < MaxAddrs && t.size()+addrSize(a) <= MaxSize {
+		a = canonicalAddr(a)
+		if isDialable(a) && !slices.Contains(t.Addrs, a) && len(t.Addrs) < MaxAddrs && t.encodedSize()+addrSize(a) <= MaxSize {
 			t.Addrs = append(t.Addrs, a)
 		}
 	}
@@ -93,14 +93,14 @@ func New(inviter ident.BoxID, secret Secret, addrs []netip.AddrPort, relay *Rela
 	return t, nil
 }
 
-// plain strips what a ticket does not carry: zones, and IPv4 in the clothes of IPv6.
-func plain(a netip.AddrPort) netip.AddrPort {
+// canonicalAddr strips what a ticket does not carry: zones, and IPv4 in the clothes of IPv6.
+func canonicalAddr(a netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
 }
 
-// dialable says whether somebody else could dial a. Link-local IPv6 needs a zone,
+// isDialable says whether somebody else could dial a. Link-local IPv6 needs a zone,
 // which means nothing elsewhere. Loopback stays: several boxes may run on one computer.
-func dialable(a netip.AddrPort) bool {
+func isDialable(a netip.AddrPort) bool {
 	ip := a.Addr()
 	return ip.IsValid() && a.Port() != 0 && !ip.IsUnspecified() && !ip.IsMulticast() &&
 		!(ip.Is6() && ip.IsLinkLocalUnicast()) && ip != netip.AddrFrom4([4]byte{255, 255, 255, 255})

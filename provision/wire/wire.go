@@ -11,8 +11,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// MaxFrame is the largest frame that ReadFrame accepts, in bytes.
-const MaxFrame = 4 << 20
+// MaxFrameSize is the largest frame that ReadFrame accepts, in bytes.
+const MaxFrameSize = 4 << 20
 
 // ErrTooLarge says that a frame or record is over its limit.
 var ErrTooLarge = errors.New("larger than the limit")
@@ -56,7 +56,7 @@ func Unmarshal(b []byte, v any) error { return decMode.Unmarshal(b, v) }
 
 // WriteFrame writes b behind its length, a big-endian uint32, in one Write.
 func WriteFrame(w io.Writer, b []byte) error {
-	if len(b) > MaxFrame {
+	if len(b) > MaxFrameSize {
 		return fmt.Errorf("write frame of %d bytes: %w", len(b), ErrTooLarge)
 	}
 	buf := make([]byte, 4+len(b))
@@ -66,11 +66,11 @@ func WriteFrame(w io.Writer, b []byte) error {
 	return err
 }
 
-// ReadFrame reads one frame of at most limit bytes (MaxFrame when 0). At a clean
+// ReadFrame reads one frame of at most limit bytes (MaxFrameSize when 0). At a clean
 // end it returns io.EOF, inside a frame io.ErrUnexpectedEOF.
 func ReadFrame(r io.Reader, limit int) ([]byte, error) {
-	if limit <= 0 || limit > MaxFrame {
-		limit = MaxFrame
+	if limit <= 0 || limit > MaxFrameSize {
+		limit = MaxFrameSize
 	}
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -82,12 +82,12 @@ func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(r, b); err != nil {
-		return nil, noEOF(err)
+		return nil, toUnexpectedEOF(err)
 	}
 	return b, nil
 }
 
-func noEOF(err error) error {
+func toUnexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}

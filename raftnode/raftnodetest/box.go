@@ -22,7 +22,7 @@ import (
 type Box struct {
 	Name, House string
 	Key         ident.Key
-	Keeper      ident.Key
+	KeeperKey   ident.Key
 	Account     ident.AccountID
 	dir         string
 	Node        *raftnode.Node // nil while it is down
@@ -30,42 +30,42 @@ type Box struct {
 	Log         *raftlog.Log
 	Disk        *Disk
 
-	// Before is called before the Node is opened; an error ends the start there. nil: nothing.
-	Before func(raftnode.Config) error
+	// BeforeOpen is called before the Node is opened; an error ends the start there. nil: nothing.
+	BeforeOpen func(raftnode.Config) error
 
-	c       *Circle
-	running atomic.Pointer[raftnode.Node]
-	life    atomic.Uint64 // grows when it starts and when it goes down
-	mayFail atomic.Bool
-	ended   atomic.Pointer[error]
-	gone    chan struct{} // closed when the Node ends
-	jump    atomic.Int64  // seconds by which its clock on the wall is wrong
-	limit   atomic.Int64  // see SetRoom
-	stop    func()
+	circle         *Circle
+	runningNode    atomic.Pointer[raftnode.Node]
+	generation     atomic.Uint64 // grows when it starts and when it goes down
+	failureAllowed atomic.Bool
+	exitErr        atomic.Pointer[error]
+	exited         chan struct{} // closed when the Node ends
+	clockOffset    atomic.Int64  // seconds by which its clock on the wall is wrong
+	maxChunkBytes  atomic.Int64  // see SetFreeSpace
+	shutdownFunc   func()
 }
 
-// Life tells one run of the box from another: it is odd while the box is up, and
+// Generation tells one run of the box from another: it is odd while the box is up, and
 // never the same again. An answer counts only when it is the same before and after.
-func (b *Box) Life() uint64 { return b.life.Load() }
+func (b *Box) Generation() uint64 { return b.generation.Load() }
 
-// ErrDown says that a box is down.
-var ErrDown = errors.New("the box is down")
+// ErrBoxDown says that a box is down.
+var ErrBoxDown = errors.New("the box is down")
 
-// Running returns the box's Node; ErrDown when there is none. Unlike the field it
+// RunningNode returns the box's Node; ErrBoxDown when there is none. Unlike the field it
 // may be asked while another goroutine starts and stops the box.
-func (b *Box) Running() (*raftnode.Node, error) {
-	if n := b.running.Load(); n != nil {
+func (b *Box) RunningNode() (*raftnode.Node, error) {
+	if n := b.runningNode.Load(); n != nil {
 		return n, nil
 	}
-	return nil, ErrDown
+	return nil, ErrBoxDown
 }
 
-// MayFail lets the box end by itself without failing the test.
-func (b *Box) MayFail() { b.mayFail.Store(true) }
+// AllowFailure lets the box end by itself without failing the test.
+func (b *Box) AllowFailure() { b.failureAllowed.Store(true) }
 
-// Ended returns why the box ended by itself since it was started; nil while it did not.
-func (b *Box) Ended() error {
-	if err := b.ended.Load(); err != nil {
+// ExitError returns why the box ended by itself since it was started; nil while it did not.
+func (b *Box) ExitError() error {
+	if err := b.exitErr.Load(); err != nil {
 		return *err
 	}
 	return nil
@@ -73,61 +73,61 @@ func (b *Box) Ended() error {
 
 // Start starts a box that is down, from what is on its disk.
 func (b *Box) Start() error {
-	logger := slog.New(b.c.Said.handler(b.Name, b.c.cfg.Logger))
+	logger := slog.New(b.circle.Logs.newHandler(b.Name, b.circle.cfg.Logger))
 	log, err := b.openLog(logger)
 	if err != nil {
 		return err
 	}
 	var chunks *chunk.Store
-	room := func() (int64, error) { return b.room(chunks) }
-	chunks, err = chunk.Open(chunk.Config{FS: b.fs(), Dir: filepath.Join(b.dir, statedir.Chunks), Now: b.now, Logger: logger, Room: room})
+	freeSpace := func() (int64, error) { return b.freeSpace(chunks) }
+	chunks, err = chunk.Open(chunk.Config{FS: b.fileSystem(), Dir: filepath.Join(b.dir, statedir.ChunksDir), Now: b.now, Logger: logger, FreeSpace: freeSpace})
 	if err != nil {
 		return err
 	}
-	endLog := b.runLog(log)
+	stopLog := b.runLog(log)
 	cfg := raftnode.Config{
-		Box: b.Key.BoxID(), Dir: b.dir, Log: log, Chunks: chunks, Net: b.c.Mesh.Join(b.Key.BoxID()),
-		Logger: logger, PromoteAfter: b.c.cfg.PromoteAfter, Known: b.c.known(), FS: b.fs(),
-		KeepEntries: b.c.cfg.KeepEntries, CutEntries: b.c.cfg.CutEntries,
-		SweepEvery: b.c.cfg.SweepEvery, EndedFor: b.c.cfg.EndedFor, NoticeHour: b.c.cfg.NoticeHour, GarbageAfter: b.c.cfg.GarbageAfter, Now: b.now, Salvaged: b.salvaged,
-		KeepersPart: b.c.cfg.KeepersPart,
+		Box: b.Key.BoxID(), Dir: b.dir, RaftLog: log, Chunks: chunks, Net: b.circle.Mesh.Join(b.Key.BoxID()),
+		Logger: logger, SecondVoterDelay: b.circle.cfg.SecondVoterDelay, FallbackPeers: b.circle.boxIDs(), FS: b.fileSystem(),
+		RetainedLogEntries: b.circle.cfg.RetainedLogEntries, CompactionThreshold: b.circle.cfg.CompactionThreshold,
+		GCInterval: b.circle.cfg.GCInterval, EndedSpaceRetention: b.circle.cfg.EndedSpaceRetention, NoticeHourLength: b.circle.cfg.NoticeHourLength, GCGracePeriod: b.circle.cfg.GCGracePeriod, Now: b.now, SalvageLog: b.salvageLog,
+		KeeperReserveDivisor: b.circle.cfg.KeeperReserveDivisor,
 	}
 	var node *raftnode.Node
-	if b.Before != nil {
-		err = b.Before(cfg)
+	if b.BeforeOpen != nil {
+		err = b.BeforeOpen(cfg)
 	}
 	if err == nil {
 		node, err = raftnode.Open(cfg)
 	}
 	if err != nil {
-		endLog()
-		b.c.Mesh.Leave(b.Key.BoxID())
+		stopLog()
+		b.circle.Mesh.Leave(b.Key.BoxID())
 		return err
 	}
-	endNode := b.runNode(node)
+	stopNode := b.runNode(node)
 	b.Node, b.Chunks, b.Log = node, chunks, log
-	b.stop = func() {
-		endNode()
-		endLog()
-		if err := chunks.Close(); err != nil && !b.Disk.Off() {
-			b.c.T.Errorf("box %s: %v", b.Name, err)
+	b.shutdownFunc = func() {
+		stopNode()
+		stopLog()
+		if err := chunks.Close(); err != nil && !b.Disk.IsPoweredOff() {
+			b.circle.T.Errorf("box %s: %v", b.Name, err)
 		}
 	}
-	b.running.Store(node)
-	b.life.Add(1)
+	b.runningNode.Store(node)
+	b.generation.Add(1)
 	return nil
 }
 
-// silence has nobody hear anything of the box from now on.
-func (b *Box) silence() {
-	if life := b.life.Load(); life%2 == 1 {
-		b.life.CompareAndSwap(life, life+1)
+// disconnect has nobody hear anything of the box from now on.
+func (b *Box) disconnect() {
+	if generation := b.generation.Load(); generation%2 == 1 {
+		b.generation.CompareAndSwap(generation, generation+1)
 	}
-	b.c.Mesh.Leave(b.Key.BoxID())
+	b.circle.Mesh.Leave(b.Key.BoxID())
 }
 
-func (b *Box) fs() vfs.FS {
-	if b.c.cfg.OnDisk {
+func (b *Box) fileSystem() vfs.FS {
+	if b.circle.cfg.UseRealDisk {
 		return vfs.OS{}
 	}
 	return b.Disk
@@ -135,29 +135,31 @@ func (b *Box) fs() vfs.FS {
 
 // openLog opens the raft log; one that is damaged is set aside, as a box does.
 func (b *Box) openLog(logger *slog.Logger) (*raftlog.Log, error) {
-	cfg := raftlog.Config{FS: b.fs(), Dir: filepath.Join(b.dir, statedir.Log), SegmentBytes: 256 << 10, Logger: logger}
+	cfg := raftlog.Config{FS: b.fileSystem(), Dir: filepath.Join(b.dir, statedir.RaftLogDir), SegmentBytes: 256 << 10, Logger: logger}
 	log, err := raftlog.Open(cfg)
-	if !errors.Is(err, raftlog.ErrDamaged) || b.c.cfg.OnDisk {
+	if !errors.Is(err, raftlog.ErrDamaged) || b.circle.cfg.UseRealDisk {
 		return log, err
 	}
 	logger.Error("raft log damaged", "err", err)
-	if err := b.Disk.moveAll(cfg.Dir, b.aside()); err != nil {
+	if err := b.Disk.moveDirContents(cfg.Dir, b.quarantineDir()); err != nil {
 		return nil, err
 	}
 	return raftlog.Open(cfg)
 }
 
-// aside is where a damaged raft log is kept.
-func (b *Box) aside() string { return filepath.Join(b.dir, statedir.Log+statedir.DotDamaged+"0") }
-
-func (b *Box) salvaged() (raftlog.Entries, error) {
-	return raftlog.Salvage(raftlog.Config{FS: b.fs(), Dir: b.aside(), Logger: slog.New(slog.DiscardHandler)})
+// quarantineDir is where a damaged raft log is kept.
+func (b *Box) quarantineDir() string {
+	return filepath.Join(b.dir, statedir.RaftLogDir+statedir.SuffixQuarantined+"0")
 }
 
-// LoseLog takes the raft log away from a box that is down.
-func (b *Box) LoseLog() error { return b.Disk.emptied(filepath.Join(b.dir, statedir.Log)) }
+func (b *Box) salvageLog() (raftlog.EntriesByShard, error) {
+	return raftlog.Salvage(raftlog.Config{FS: b.fileSystem(), Dir: b.quarantineDir(), Logger: slog.New(slog.DiscardHandler)})
+}
 
-func (b *Box) runLog(log *raftlog.Log) (end func()) {
+// DeleteLog takes the raft log away from a box that is down.
+func (b *Box) DeleteLog() error { return b.Disk.clearDir(filepath.Join(b.dir, statedir.RaftLogDir)) }
+
+func (b *Box) runLog(log *raftlog.Log) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = log.Run(ctx) }) // a stopped log stops the Node, which reports
@@ -167,16 +169,16 @@ func (b *Box) runLog(log *raftlog.Log) (end func()) {
 	}
 }
 
-func (b *Box) runNode(node *raftnode.Node) (end func()) {
+func (b *Box) runNode(node *raftnode.Node) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	over := make(chan struct{})
-	b.ended.Store(nil)
-	b.gone = over
+	exited := make(chan struct{})
+	b.exitErr.Store(nil)
+	b.exited = exited
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		defer close(over)
+		defer close(exited)
 		defer func() {
-			if r := recover(); r != nil && !b.Disk.Off() { // without power its end may be any
+			if r := recover(); r != nil && !b.Disk.IsPoweredOff() { // without power its end may be any
 				panic(r)
 			}
 		}()
@@ -184,16 +186,16 @@ func (b *Box) runNode(node *raftnode.Node) (end func()) {
 		if err == nil {
 			return
 		}
-		b.ended.Store(&err)
-		if !b.mayFail.Load() && !b.Disk.Off() && !errors.Is(err, raftnode.ErrAnew) {
-			b.c.T.Errorf("box %s: %v", b.Name, err)
+		b.exitErr.Store(&err)
+		if !b.failureAllowed.Load() && !b.Disk.IsPoweredOff() && !errors.Is(err, raftnode.ErrRestartRequired) {
+			b.circle.T.Errorf("box %s: %v", b.Name, err)
 		}
 	})
 	wg.Go(func() {
 		select {
-		case <-b.Disk.Dark(): // the power of the disk is that of the box
-			b.silence()
-		case <-over:
+		case <-b.Disk.PowerLost(): // the power of the disk is that of the box
+			b.disconnect()
+		case <-exited:
 		}
 	})
 	return func() {
@@ -204,50 +206,50 @@ func (b *Box) runNode(node *raftnode.Node) (end func()) {
 
 // Crash ends a box as kill -9 does: at once off the network, and with everything that
 // was written on its disk, synced or not. It needs a synctest bubble.
-func (b *Box) Crash() { b.pullPlug(false) }
+func (b *Box) Crash() { b.kill(false) }
 
 // CutPower ends a box as a power cut does: of what was not synced, anything may be on
-// its disk. After CutAt it follows the cut that has happened.
-func (b *Box) CutPower() { b.pullPlug(true) }
+// its disk. After CutPowerAt it follows the cut that has happened.
+func (b *Box) CutPower() { b.kill(true) }
 
-func (b *Box) pullPlug(cut bool) {
+func (b *Box) kill(cutPower bool) {
 	if b.Node == nil {
 		return
 	}
-	b.silence()
+	b.disconnect()
 	synctest.Wait() // nobody is in the middle of a write
-	b.Disk.Cut()
-	left := b.dir + ".left"
-	if err := copyDir(left, b.dir); err != nil {
-		b.c.T.Errorf("crash %s: %v", b.Name, err)
+	b.Disk.CutPower()
+	snapshotDir := b.dir + ".left"
+	if err := copyDir(snapshotDir, b.dir); err != nil {
+		b.circle.T.Errorf("crash %s: %v", b.Name, err)
 	}
-	b.end()
-	if err := errors.Join(os.RemoveAll(b.dir), os.Rename(left, b.dir), b.Disk.goOn(cut)); err != nil {
-		b.c.T.Errorf("crash %s: %v", b.Name, err)
+	b.stopNode()
+	if err := errors.Join(os.RemoveAll(b.dir), os.Rename(snapshotDir, b.dir), b.Disk.prepareRestart(cutPower)); err != nil {
+		b.circle.T.Errorf("crash %s: %v", b.Name, err)
 	}
 }
 
 // Stop ends a box as a planned stop does: leadership moves away first.
 func (b *Box) Stop() {
 	if b.Node != nil {
-		b.end()
-		b.c.Mesh.Leave(b.Key.BoxID())
+		b.stopNode()
+		b.circle.Mesh.Leave(b.Key.BoxID())
 	}
 }
 
-func (b *Box) end() {
-	b.life.Store((b.life.Load() + 1) &^ 1) // even: down
-	b.running.Store(nil)
-	b.stop()
+func (b *Box) stopNode() {
+	b.generation.Store((b.generation.Load() + 1) &^ 1) // even: down
+	b.runningNode.Store(nil)
+	b.shutdownFunc()
 	b.Node = nil
 }
 
-// Burn crashes a box and destroys its disk.
-func (b *Box) Burn() error {
+// Destroy crashes a box and destroys its disk.
+func (b *Box) Destroy() error {
 	if b.Node != nil {
-		b.silence()
-		b.end()
+		b.disconnect()
+		b.stopNode()
 	}
-	b.Disk = newDisk(b.c.cfg.Seed+1, b.Name, b.dir)
+	b.Disk = newDisk(b.circle.cfg.Seed+1, b.Name, b.dir)
 	return os.RemoveAll(b.dir)
 }

@@ -24,9 +24,9 @@ import (
 // (package onefile) are synced before anybody relies on them.
 type Disk struct {
 	*vfstest.Disk
-	dir  string // of the state files
-	rng  *rand.Rand
-	lied bool // some syncs since the last start did nothing
+	dir          string // of the state files
+	rng          *rand.Rand
+	droppedSyncs bool // some syncs since the last start did nothing
 }
 
 var _ vfs.FS = (*Disk)(nil)
@@ -41,51 +41,51 @@ func newDisk(seed uint64, name, dir string) *Disk {
 // SetFull makes the disk full, or gives it room again.
 func (d *Disk) SetFull(full bool) {
 	if full {
-		d.SetCapacity(max(1, d.Used()))
+		d.SetCapacity(max(1, d.UsedBytes()))
 	} else {
 		d.SetCapacity(0)
 	}
 }
 
-// Lie lets no sync of the log, the chunks and the journals do anything from now on;
+// StartDroppingSyncs lets no sync of the log, the chunks and the journals do anything from now on;
 // of the state files as they are now, the next power cut may go back to any.
-func (d *Disk) Lie() error {
-	if d.lied {
+func (d *Disk) StartDroppingSyncs() error {
+	if d.droppedSyncs {
 		return nil
 	}
-	d.lied = true
-	d.LyingSync(true)
-	return copyDir(d.honest(), d.dir)
+	d.droppedSyncs = true
+	d.SetIgnoreSyncs(true)
+	return copyDir(d.rollbackDir(), d.dir)
 }
 
-// Lied reports whether syncs did nothing since the box was started.
-func (d *Disk) Lied() bool { return d.lied }
+// HasDroppedSyncs reports whether syncs did nothing since the box was started.
+func (d *Disk) HasDroppedSyncs() bool { return d.droppedSyncs }
 
-func (d *Disk) honest() string { return d.dir + ".honest" }
+func (d *Disk) rollbackDir() string { return d.dir + ".honest" }
 
-// goOn is the disk at the next start: after a power cut, which it may have had
+// prepareRestart is the disk at the next start: after a power cut, which it may have had
 // already, or after a kill, which leaves everything that was written.
-func (d *Disk) goOn(cut bool) error {
-	if !cut && !d.Off() {
+func (d *Disk) prepareRestart(cut bool) error {
+	if !cut && !d.IsPoweredOff() {
 		return nil
 	}
 	if !cut {
-		d.Resume()
+		d.ResumeAfterKill()
 		return nil
 	}
-	if d.lied && d.rng.IntN(2) == 0 {
-		if err := copyDir(d.dir, d.honest()); err != nil {
+	if d.droppedSyncs && d.rng.IntN(2) == 0 {
+		if err := copyDir(d.dir, d.rollbackDir()); err != nil {
 			return err
 		}
 	}
-	d.lied = false
-	d.LyingSync(false)
+	d.droppedSyncs = false
+	d.SetIgnoreSyncs(false)
 	d.Restart()
-	return os.RemoveAll(d.honest())
+	return os.RemoveAll(d.rollbackDir())
 }
 
-// emptied removes every file in a directory in memory.
-func (d *Disk) emptied(dir string) error {
+// clearDir removes every file in a directory in memory.
+func (d *Disk) clearDir(dir string) error {
 	names, err := d.ReadDir(dir)
 	for _, name := range names {
 		err = errors.Join(err, d.Remove(filepath.Join(dir, name)))
@@ -93,19 +93,19 @@ func (d *Disk) emptied(dir string) error {
 	return errors.Join(err, d.SyncDir(dir))
 }
 
-// moveAll moves every file of a directory in memory to another, in place of what is there.
-func (d *Disk) moveAll(from, to string) error {
+// moveDirContents moves every file of a directory in memory to another, in place of what is there.
+func (d *Disk) moveDirContents(from, to string) error {
 	names, err := d.ReadDir(from)
-	err = errors.Join(err, d.MkdirAll(to), d.emptied(to))
+	err = errors.Join(err, d.MkdirAll(to), d.clearDir(to))
 	for _, name := range names {
 		err = errors.Join(err, d.Rename(filepath.Join(from, name), filepath.Join(to, name)))
 	}
 	return errors.Join(err, d.SyncDir(from), d.SyncDir(to))
 }
 
-// FlipInLog turns one bit of the raft log wherever a text stands in it, and reports how often.
-func (b *Box) FlipInLog(text string) (n int, err error) {
-	dir := filepath.Join(b.dir, statedir.Log)
+// CorruptTextInLog turns one bit of the raft log wherever a text stands in it, and reports how often.
+func (b *Box) CorruptTextInLog(text string) (n int, err error) {
+	dir := filepath.Join(b.dir, statedir.RaftLogDir)
 	names, err := b.Disk.ReadDir(dir)
 	for _, name := range names {
 		f, err := b.Disk.OpenFile(filepath.Join(dir, name), os.O_RDWR)
@@ -131,7 +131,7 @@ func (b *Box) FlipInLog(text string) (n int, err error) {
 
 // ChunkFiles returns the names of the chunks on the box's disk.
 func (b *Box) ChunkFiles() (files []string) {
-	dir := filepath.Join(b.dir, statedir.Chunks)
+	dir := filepath.Join(b.dir, statedir.ChunksDir)
 	folders, err := b.Disk.ReadDir(dir)
 	for _, folder := range folders {
 		if len(folder) != 2 {
@@ -148,7 +148,7 @@ func (b *Box) ChunkFiles() (files []string) {
 		}
 	}
 	if err != nil {
-		b.c.T.Fatal(err)
+		b.circle.T.Fatal(err)
 	}
 	return files
 }

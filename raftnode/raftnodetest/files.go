@@ -14,25 +14,25 @@ import (
 
 // Put writes a file, over what this box sees at the path.
 func (b *Box) Put(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Outcome, int, error) {
-	op, err := b.PutOp(ctx, space, name, data)
+	op, err := b.PreparePut(ctx, space, name, data)
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	return b.write(ctx, space, op)
+	return b.submitWrite(ctx, space, op)
 }
 
-func (b *Box) write(ctx context.Context, space ident.ShardID, op catalog.Op) (catalog.Outcome, int, error) {
-	n, err := b.Running()
+func (b *Box) submitWrite(ctx context.Context, space ident.ShardID, op catalog.Op) (catalog.Outcome, int, error) {
+	n, err := b.RunningNode()
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
 	return n.Space(space).Write(ctx, b.Account, op, 0)
 }
 
-// PutOp uploads data and returns the operation that puts it at a path, over what
+// PreparePut uploads data and returns the operation that puts it at a path, over what
 // this box sees there.
-func (b *Box) PutOp(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Op, error) {
-	n, err := b.Running()
+func (b *Box) PreparePut(ctx context.Context, space ident.ShardID, name string, data []byte) (catalog.Op, error) {
+	n, err := b.RunningNode()
 	if err != nil {
 		return catalog.Op{}, err
 	}
@@ -42,20 +42,20 @@ func (b *Box) PutOp(ctx context.Context, space ident.ShardID, name string, data 
 		return catalog.Op{}, err
 	}
 	op := catalog.Op{Kind: catalog.Put, Content: &content}
-	if op.Dir, op.Name, err = b.place(ctx, space, name); err != nil {
+	if op.Dir, op.Name, err = b.resolveParent(ctx, space, name); err != nil {
 		return op, err
 	}
 	switch e, err := s.Stat(ctx, name); {
 	case err == nil:
-		op.Node, op.Base = e.Node, e.Version
+		op.Node, op.BaseWrite = e.Node, e.Version
 	case !errors.Is(err, catalog.ErrNotFound):
 		return op, err
 	}
 	return op, nil
 }
 
-// place returns the directory and the name of a path.
-func (b *Box) place(ctx context.Context, space ident.ShardID, name string) (catalog.NodeID, string, error) {
+// resolveParent returns the directory and the name of a path.
+func (b *Box) resolveParent(ctx context.Context, space ident.ShardID, name string) (catalog.NodeID, string, error) {
 	dir, base := path.Split(name)
 	e, err := b.Stat(ctx, space, strings.Trim(dir, "/"))
 	return e.Node, base, err
@@ -65,10 +65,10 @@ func (b *Box) place(ctx context.Context, space ident.ShardID, name string) (cata
 func (b *Box) Mkdir(ctx context.Context, space ident.ShardID, name string) (catalog.Outcome, int, error) {
 	op := catalog.Op{Kind: catalog.Mkdir}
 	var err error
-	if op.Dir, op.Name, err = b.place(ctx, space, name); err != nil {
+	if op.Dir, op.Name, err = b.resolveParent(ctx, space, name); err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	return b.write(ctx, space, op)
+	return b.submitWrite(ctx, space, op)
 }
 
 // Move gives what this box sees at a path another one.
@@ -77,11 +77,11 @@ func (b *Box) Move(ctx context.Context, space ident.ShardID, from, to string) (c
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	op := catalog.Op{Kind: catalog.Move, Dir: e.Dir, Name: e.Name, Node: e.Node, Base: e.Placed}
-	if op.ToDir, op.ToName, err = b.place(ctx, space, to); err != nil {
+	op := catalog.Op{Kind: catalog.Move, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.LocationVersion}
+	if op.ToDir, op.ToName, err = b.resolveParent(ctx, space, to); err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	return b.write(ctx, space, op)
+	return b.submitWrite(ctx, space, op)
 }
 
 // Remove removes what this box sees at a path.
@@ -90,13 +90,13 @@ func (b *Box) Remove(ctx context.Context, space ident.ShardID, name string) (cat
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	op := catalog.Op{Kind: catalog.Remove, Dir: e.Dir, Name: e.Name, Node: e.Node, Base: e.Version}
-	return b.write(ctx, space, op)
+	op := catalog.Op{Kind: catalog.Remove, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.Version}
+	return b.submitWrite(ctx, space, op)
 }
 
 // Get reads a file.
 func (b *Box) Get(ctx context.Context, space ident.ShardID, path string) ([]byte, error) {
-	n, err := b.Running()
+	n, err := b.RunningNode()
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (b *Box) Get(ctx context.Context, space ident.ShardID, path string) ([]byte
 
 // Stat returns what this box sees at a path.
 func (b *Box) Stat(ctx context.Context, space ident.ShardID, path string) (catalog.Entry, error) {
-	n, err := b.Running()
+	n, err := b.RunningNode()
 	if err != nil {
 		return catalog.Entry{}, err
 	}

@@ -15,47 +15,47 @@ import (
 )
 
 const (
-	fillFolder = 1000    // files in a folder
-	fillBatch  = 250_000 // files in a transaction
+	filesPerFolder      = 1000    // files in a folder
+	filesPerTransaction = 250_000 // files in a transaction
 )
 
-// Fill puts many files into the state of a space, whose box is off and stands alone: no log has them. They
-// are named by FilledName, and share the contents with chunks that the space has; without one, each
+// PopulateState puts many files into the state of a space, whose box is off and stands alone: no log has them. They
+// are named by GeneratedFileName, and share the contents with chunks that the space has; without one, each
 // holds its own name. The state and its second copy are left compact, as after a snapshot.
-func Fill(state string, files int) error {
-	if _, err := os.Stat(state); err != nil {
+func PopulateState(statePath string, files int) error {
+	if _, err := os.Stat(statePath); err != nil {
 		return err
 	}
-	s, err := kv.Open(state)
+	s, err := kv.Open(statePath)
 	if err != nil {
 		return err
 	}
-	f := &filler{now: time.Now().UnixMilli()}
+	f := &fileGenerator{nowMillis: time.Now().UnixMilli()}
 	index, term := s.Applied()
-	err = s.View(f.findContents)
-	for err == nil && f.files < files {
-		err = s.Amend(index, term, func(tx kv.Writer) error { return f.put(tx, index, min(files, f.files+fillBatch)) })
+	err = s.View(f.collectContents)
+	for err == nil && f.fileCount < files {
+		err = s.ApplyRepair(index, term, func(tx kv.Writer) error { return f.createFiles(tx, index, min(files, f.fileCount+filesPerTransaction)) })
 	}
-	for _, to := range []string{state + statedir.DotSecond, state + statedir.DotNew} {
+	for _, to := range []string{statePath + statedir.SuffixStateBackup, statePath + statedir.SuffixNew} {
 		if err == nil {
-			_, err = s.Copy(to)
+			_, err = s.WriteSnapshot(to)
 		}
 	}
 	if err = errors.Join(err, s.Close()); err != nil {
-		return fmt.Errorf("fill %s: %w", state, err)
+		return fmt.Errorf("fill %s: %w", statePath, err)
 	}
-	return os.Rename(state+statedir.DotNew, state)
+	return os.Rename(statePath+statedir.SuffixNew, statePath)
 }
 
-// FilledName returns the folder and the name of the nth file of Fill, from 0. No two have the same name.
-func FilledName(n int) (folder, name string) {
+// GeneratedFileName returns the folder and the name of the nth file of Fill, from 0. No two have the same name.
+func GeneratedFileName(n int) (folder, name string) {
 	words := [...]string{
 		"Urlaub", "Rechnung", "holiday", "Straße", "birthday", "Zeugnis", "garden", "Küche", "invoice", "Hochzeit", "letter",
 		"Oma", "taxes", "Fahrrad", "recipe", "Übung", "concert", "Vertrag", "beach", "Größe", "minutes", "café", "Θάλασσα", "дача",
 	}
 	r := rand.New(rand.NewPCG(1, uint64(n)))
 	word := func() string { return words[r.IntN(len(words))] }
-	folder = fmt.Sprintf("folder %04d", n/fillFolder)
+	folder = fmt.Sprintf("folder %04d", n/filesPerFolder)
 	switch r.IntN(4) {
 	case 0:
 		return folder, fmt.Sprintf("IMG_%07d.jpg", n)
@@ -67,15 +67,15 @@ func FilledName(n int) (folder, name string) {
 	return folder, fmt.Sprintf("%s_%08x_%d.txt", word(), r.Uint32(), n)
 }
 
-type filler struct {
-	now      int64
-	contents []manifest.Content
-	files    int
-	seq      uint64
-	dir      catalog.NodeID
+type fileGenerator struct {
+	nowMillis  int64
+	contents   []manifest.Content
+	fileCount  int
+	writeSeq   uint64
+	currentDir catalog.NodeID
 }
 
-func (f *filler) findContents(r kv.Reader) error {
+func (f *fileGenerator) collectContents(r kv.Reader) error {
 	for c := range (catalog.View{Reader: r}).Contents() {
 		if len(c.Chunks) > 0 {
 			f.contents = append(f.contents, c)
@@ -84,31 +84,31 @@ func (f *filler) findContents(r kv.Reader) error {
 	return nil
 }
 
-// put makes files until there are so many.
-func (f *filler) put(tx kv.Writer, index uint64, upTo int) (err error) {
-	for ; f.files < upTo && err == nil; f.files++ {
-		folder, name := FilledName(f.files)
-		if f.files%fillFolder == 0 {
-			if f.dir, err = f.apply(tx, index, catalog.Op{Kind: catalog.Mkdir, Name: folder}); err != nil {
+// createFiles makes files until there are so many.
+func (f *fileGenerator) createFiles(tx kv.Writer, index uint64, upTo int) (err error) {
+	for ; f.fileCount < upTo && err == nil; f.fileCount++ {
+		folder, name := GeneratedFileName(f.fileCount)
+		if f.fileCount%filesPerFolder == 0 {
+			if f.currentDir, err = f.applyOp(tx, index, catalog.Op{Kind: catalog.Mkdir, Name: folder}); err != nil {
 				return err
 			}
 		}
 		content := manifest.Content{Size: int64(len(name)), Inline: []byte(name)}
 		if len(f.contents) > 0 {
-			content = f.contents[f.files%len(f.contents)]
+			content = f.contents[f.fileCount%len(f.contents)]
 		}
-		_, err = f.apply(tx, index, catalog.Op{Kind: catalog.Put, Dir: f.dir, Name: name, Content: &content})
+		_, err = f.applyOp(tx, index, catalog.Op{Kind: catalog.Put, Dir: f.currentDir, Name: name, Content: &content})
 	}
 	return err
 }
 
-func (f *filler) apply(tx kv.Writer, index uint64, op catalog.Op) (catalog.NodeID, error) {
+func (f *fileGenerator) applyOp(tx kv.Writer, index uint64, op catalog.Op) (catalog.NodeID, error) {
 	const box = ident.BoxID("12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo")
-	f.seq++
-	op.ModTime = f.now
-	w := catalog.Write{ID: catalog.WriteID{Box: box, Inc: 1 << 63, Seq: f.seq}, Floor: f.seq, Time: f.now, Op: op}
-	out, err := catalog.Apply(tx, index, w.For(catalog.Level), nil)
-	if err == nil && out.Status.Refused() {
+	f.writeSeq++
+	op.ModTime = f.nowMillis
+	w := catalog.Write{ID: catalog.WriteID{Box: box, Incarnation: 1 << 63, Seq: f.writeSeq}, DedupFloor: f.writeSeq, Time: f.nowMillis, Op: op}
+	out, err := catalog.Apply(tx, index, w.ForLevel(catalog.Level), nil)
+	if err == nil && out.Status.IsRejected() {
 		err = fmt.Errorf("%q: %v", op.Name, out.Status)
 	}
 	return out.Node, err

@@ -10,23 +10,23 @@ import (
 )
 
 // Rule: a filled state is at the entry that it was at, and has each file under its name.
-func TestFill(t *testing.T) {
-	const files = fillFolder + 1
+func TestPopulateState_AddsFilesAtSameIndex(t *testing.T) {
+	const files = filesPerFolder + 1
 	path := filepath.Join(t.TempDir(), "state.db")
 	s, err := kv.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(s.Apply(7, 2, func(kv.Writer) error { return nil }), s.Close(), Fill(path, files)); err != nil {
+	if err := errors.Join(s.Apply(7, 2, func(kv.Writer) error { return nil }), s.Close(), PopulateState(path, files)); err != nil {
 		t.Fatal(err)
 	}
 	if s, err = kv.Open(path); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	err = s.ViewAt(func(r kv.Reader, applied uint64) error {
+	err = s.ViewWithIndex(func(r kv.Reader, applied uint64) error {
 		for n := range files {
-			folder, name := FilledName(n)
+			folder, name := GeneratedFileName(n)
 			if e, err := (catalog.View{Reader: r}).Stat(folder + "/" + name); err != nil || string(e.Content.Inline) != name || applied != 7 {
 				t.Fatalf("%s/%s at entry %d: %q, %v", folder, name, applied, e.Content.Inline, err)
 			}

@@ -27,49 +27,49 @@ import (
 
 // Config says how the boxes of a circle run.
 type Config struct {
-	Seed         uint64
-	PromoteAfter time.Duration // 0: one second
-	KeepEntries  uint64        // see raftnode.Config
-	CutEntries   uint64
-	SweepEvery   time.Duration
-	GarbageAfter time.Duration
-	EndedFor     time.Duration
-	KeepersPart  int64
-	NoticeHour   time.Duration
-	Logger       *slog.Logger // nil: none
+	Seed                 uint64
+	SecondVoterDelay     time.Duration // 0: one second
+	RetainedLogEntries   uint64        // see raftnode.Config
+	CompactionThreshold  uint64
+	GCInterval           time.Duration
+	GCGracePeriod        time.Duration
+	EndedSpaceRetention  time.Duration
+	KeeperReserveDivisor int64
+	NoticeHourLength     time.Duration
+	Logger               *slog.Logger // nil: none
 
-	// Dir is where the boxes' folders are; empty: a folder of the test. With OnDisk they hold
+	// Dir is where the boxes' folders are; empty: a folder of the test. With UseRealDisk they hold
 	// everything, on the real disk: the boxes then may be stopped, but not lose their power.
-	Dir    string
-	OnDisk bool
+	Dir         string
+	UseRealDisk bool
 }
 
 // Circle is several boxes in one process.
 type Circle struct {
 	T    testing.TB
-	Mesh *transport.Mesh
-	Said *Said // what the boxes logged
+	Mesh *transport.MemNetwork
+	Logs *LogRecorder // what the boxes logged
 	cfg  Config
 	dir  string
 
-	mu    sync.Mutex
-	boxes map[string]*Box
-	order []string
+	mu       sync.Mutex
+	boxes    map[string]*Box
+	boxNames []string
 }
 
 // New makes a circle without boxes. It ends with the test.
 func New(t testing.TB, cfg Config) *Circle {
-	if cfg.PromoteAfter == 0 {
-		cfg.PromoteAfter = time.Second
+	if cfg.SecondVoterDelay == 0 {
+		cfg.SecondVoterDelay = time.Second
 	}
-	c := &Circle{T: t, Mesh: transport.NewMesh(cfg.Seed), Said: &Said{}, cfg: cfg, dir: t.TempDir(), boxes: map[string]*Box{}}
+	c := &Circle{T: t, Mesh: transport.NewMemNetwork(cfg.Seed), Logs: &LogRecorder{}, cfg: cfg, dir: t.TempDir(), boxes: map[string]*Box{}}
 	if cfg.Dir != "" {
 		c.dir = cfg.Dir
 	}
 	t.Cleanup(func() {
 		c.Close()
-		if seeded.Exact {
-			t.Logf("network trace %016x", c.Mesh.Trace()) // equal in all runs of a seed
+		if seeded.Deterministic {
+			t.Logf("network trace %016x", c.Mesh.TraceHash()) // equal in all runs of a seed
 		}
 	})
 	return c
@@ -77,21 +77,21 @@ func New(t testing.TB, cfg Config) *Circle {
 
 // Close stops every box.
 func (c *Circle) Close() {
-	for _, b := range c.All() {
+	for _, b := range c.AllBoxes() {
 		b.Crash()
-		if strays := statedir.Strays(os.DirFS(b.dir)); len(strays) > 0 {
+		if strays := statedir.UnknownFiles(os.DirFS(b.dir)); len(strays) > 0 {
 			c.T.Errorf("box %s has files of no kind that package statedir lists: %q", b.Name, strays)
 		}
 	}
 	c.Mesh.Close()
 }
 
-// All returns the boxes in the order in which they were added.
-func (c *Circle) All() []*Box {
+// AllBoxes returns the boxes in the order in which they were added.
+func (c *Circle) AllBoxes() []*Box {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	list := make([]*Box, len(c.order))
-	for i, name := range c.order {
+	list := make([]*Box, len(c.boxNames))
+	for i, name := range c.boxNames {
 		list[i] = c.boxes[name]
 	}
 	return list
@@ -108,8 +108,8 @@ func (c *Circle) Box(name string) *Box {
 	return b
 }
 
-// drawn gives keys that follow from the seed and a name.
-func (c *Circle) drawn(name string) ident.Key {
+// deriveKey gives keys that follow from the seed and a name.
+func (c *Circle) deriveKey(name string) ident.Key {
 	seed := sha256.Sum256(fmt.Appendf(nil, "%d %s", c.cfg.Seed, name))
 	k, err := ident.KeyFromSeed(seed[:])
 	if err != nil {
@@ -118,9 +118,9 @@ func (c *Circle) drawn(name string) ident.Key {
 	return k
 }
 
-// Named returns the name of a box; for one that is not of this circle its ID.
-func (c *Circle) Named(id ident.BoxID) string {
-	for _, b := range c.All() {
+// BoxName returns the name of a box; for one that is not of this circle its ID.
+func (c *Circle) BoxName(id ident.BoxID) string {
+	for _, b := range c.AllBoxes() {
 		if b.Key.BoxID() == id {
 			return b.Name
 		}
@@ -128,30 +128,30 @@ func (c *Circle) Named(id ident.BoxID) string {
 	return string(id)
 }
 
-// Up returns the boxes that are up, in the order in which they were added.
-func (c *Circle) Up() []*Box {
-	return slices.DeleteFunc(c.All(), func(b *Box) bool { return b.Node == nil })
+// RunningBoxes returns the boxes that are up, in the order in which they were added.
+func (c *Circle) RunningBoxes() []*Box {
+	return slices.DeleteFunc(c.AllBoxes(), func(b *Box) bool { return b.Node == nil })
 }
 
-// Add starts a fresh box: the first one founds the circle, the others are
+// AddBox starts a fresh box: the first one founds the circle, the others are
 // admitted by the first one that is up.
-func (c *Circle) Add(ctx context.Context, name, house string) (*Box, error) {
-	inviter := c.anyUp()
-	b, err := c.Resume(name, house)
+func (c *Circle) AddBox(ctx context.Context, name, house string) (*Box, error) {
+	inviter := c.anyRunningBox()
+	b, err := c.StartBoxFromDisk(name, house)
 	switch {
 	case err != nil:
 		return nil, err
 	case inviter == nil:
-		return b, b.found(ctx)
+		return b, b.createCircle(ctx)
 	}
-	return b, b.join(ctx, inviter)
+	return b, b.joinCircle(ctx, inviter)
 }
 
-// Resume starts a box of a circle of the same seed with what is in its folder.
-func (c *Circle) Resume(name, house string) (*Box, error) {
+// StartBoxFromDisk starts a box of a circle of the same seed with what is in its folder.
+func (c *Circle) StartBoxFromDisk(name, house string) (*Box, error) {
 	b := &Box{
-		Name: name, House: house, c: c, dir: filepath.Join(c.dir, name),
-		Key: c.drawn("box " + name), Keeper: c.drawn("keeper " + name),
+		Name: name, House: house, circle: c, dir: filepath.Join(c.dir, name),
+		Key: c.deriveKey("box " + name), KeeperKey: c.deriveKey("keeper " + name),
 		Account: ident.AccountID(fmt.Sprintf("%016x", sha256.Sum256([]byte(name)))[:16]),
 	}
 	b.Disk = newDisk(c.cfg.Seed, name, b.dir)
@@ -161,25 +161,25 @@ func (c *Circle) Resume(name, house string) (*Box, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.boxes[name] = b
-	c.order = append(c.order, name)
+	c.boxNames = append(c.boxNames, name)
 	return b, nil
 }
 
-// known lists all boxes, as a box remembers them beside its directory.
-func (c *Circle) known() (ids []ident.BoxID) {
-	for _, b := range c.All() {
+// boxIDs lists all boxes, as a box remembers them beside its directory.
+func (c *Circle) boxIDs() (ids []ident.BoxID) {
+	for _, b := range c.AllBoxes() {
 		ids = append(ids, b.Key.BoxID())
 	}
 	return ids
 }
 
-// anyUp returns a box that is up, one that knows that it is in the circle if there is any: who was
+// anyRunningBox returns a box that is up, one that knows that it is in the circle if there is any: who was
 // let in a moment ago does not know it yet.
-func (c *Circle) anyUp() *Box {
-	up := c.Up()
+func (c *Circle) anyRunningBox() *Box {
+	up := c.RunningBoxes()
 	i := slices.IndexFunc(up, func(b *Box) (member bool) {
-		_ = b.Node.Directory(func(v circlestate.View) error { // without a circle it is no member
-			member = v.Roster().Active(b.Key.BoxID())
+		_ = b.Node.ViewCircleState(func(v circlestate.View) error { // without a circle it is no member
+			member = v.Roster().IsActive(b.Key.BoxID())
 			return nil
 		})
 		return member
@@ -197,24 +197,24 @@ func (c *Circle) houseID(name string) ident.HouseID {
 // Dir is the box's state directory.
 func (b *Box) Dir() string { return b.dir }
 
-func (b *Box) account() circlestate.Account {
+func (b *Box) keeperAccount() circlestate.Account {
 	return circlestate.Account{
-		ID: b.Account, Name: "keeper-" + b.Name, KeeperKey: b.Keeper.Public(), SealedKey: []byte{1}, Password: []byte{1},
+		ID: b.Account, Name: "keeper-" + b.Name, KeeperKey: b.KeeperKey.Public(), SealedKey: []byte{1}, Password: []byte{1},
 	}
 }
 
-func (b *Box) found(ctx context.Context) error {
-	change := roster.NewFound(roster.FoundBody{
-		CircleName: "Test Circle", Box: b.Key.BoxID(), BoxName: b.Name, House: b.c.houseID(b.House), HouseName: b.House,
-		Keeper: b.Account, KeeperKey: b.Keeper.Public(), Time: 1,
+func (b *Box) createCircle(ctx context.Context) error {
+	change := roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Test Circle", Box: b.Key.BoxID(), BoxName: b.Name, House: b.circle.houseID(b.House), HouseName: b.House,
+		Keeper: b.Account, KeeperKey: b.KeeperKey.Public(), Time: 1,
 	}, b.Key)
-	return b.Node.Found(ctx, circlestate.Found{Change: change, Account: b.account()})
+	return b.Node.Bootstrap(ctx, circlestate.CreateCircle{Change: change, Account: b.keeperAccount()})
 }
 
-func (b *Box) join(ctx context.Context, inviter *Box) error {
+func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
 	var circle ident.CircleID
 	var boxes []ident.BoxID
-	err := inviter.Node.Directory(func(v circlestate.View) error {
+	err := inviter.Node.ViewCircleState(func(v circlestate.View) error {
 		circle = v.Roster().Circle()
 		for _, m := range v.Roster().Members() {
 			boxes = append(boxes, m.ID)
@@ -226,10 +226,10 @@ func (b *Box) join(ctx context.Context, inviter *Box) error {
 	}
 	change := roster.NewAdmit(roster.AdmitBody{
 		Circle: circle, Inviter: inviter.Key.BoxID(), Box: b.Key.BoxID(), BoxName: b.Name,
-		House: b.c.houseID(b.House), HouseName: b.House, Keeper: b.Account, KeeperKey: b.Keeper.Public(), Time: 1,
+		House: b.circle.houseID(b.House), HouseName: b.House, Keeper: b.Account, KeeperKey: b.KeeperKey.Public(), Time: 1,
 	}, inviter.Key, b.Key)
-	acc := b.account()
-	out, err := inviter.Node.Command(ctx, circlestate.Command{Admit: &circlestate.Admit{Change: change, Account: &acc, Reads: 2}})
+	acc := b.keeperAccount()
+	out, err := inviter.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, Account: &acc, SupportedLevel: 2}})
 	if err != nil {
 		return err
 	}
@@ -239,17 +239,17 @@ func (b *Box) join(ctx context.Context, inviter *Box) error {
 	return b.Node.Join(ctx, out.Replica, boxes)
 }
 
-// Gone has the keepers of the other boxes that are up declare a box gone.
-func (c *Circle) Gone(ctx context.Context, name string, replacement ident.BoxID) error {
-	up := slices.DeleteFunc(c.Up(), func(b *Box) bool { return b.Name == name })
+// DeclareLost has the keepers of the other boxes that are up declare a box gone.
+func (c *Circle) DeclareLost(ctx context.Context, name string, replacement ident.BoxID) error {
+	up := slices.DeleteFunc(c.RunningBoxes(), func(b *Box) bool { return b.Name == name })
 	if len(up) == 0 {
 		return errors.New("no other box is up")
 	}
 	at := up[0]
-	var body roster.GoneBody
-	err := at.Node.Directory(func(v circlestate.View) error {
+	var body roster.RemoveBody
+	err := at.Node.ViewCircleState(func(v circlestate.View) error {
 		box, _ := v.Roster().Box(c.Box(name).Key.BoxID())
-		body = roster.GoneBody{Circle: v.Roster().Circle(), Box: box.ID, Rev: box.Rev, Replacement: replacement, Time: 2}
+		body = roster.RemoveBody{Circle: v.Roster().Circle(), Box: box.ID, Rev: box.Rev, Replacement: replacement, Time: 2}
 		return nil
 	})
 	if err != nil {
@@ -259,8 +259,8 @@ func (c *Circle) Gone(ctx context.Context, name string, replacement ident.BoxID)
 		if b.Key.BoxID() == replacement {
 			continue
 		}
-		change := roster.NewGone(body, b.Keeper)
-		out, err := at.Node.Command(ctx, circlestate.Command{Petition: &circlestate.SignPetition{Change: change}})
+		change := roster.NewDeclareLost(body, b.KeeperKey)
+		out, err := at.Node.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{Change: change}})
 		if err != nil {
 			return err
 		}
@@ -274,17 +274,17 @@ func (c *Circle) Gone(ctx context.Context, name string, replacement ident.BoxID)
 // Retire takes the box out of the circle by its own signature, as package circle does: what
 // waits goes to other houses, its copies and votes move there, and then it leaves.
 func (b *Box) Retire(ctx context.Context) error {
-	if err := b.left(ctx, false); err != nil {
+	if err := b.waitUntilDrained(ctx, false); err != nil {
 		return err
 	}
-	if err := b.Set(ctx, func(s *circlestate.BoxSettings) { s.Leaving = true }); err != nil {
+	if err := b.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.Retiring = true }); err != nil {
 		return err
 	}
-	if err := b.left(ctx, true); err != nil {
+	if err := b.waitUntilDrained(ctx, true); err != nil {
 		return err
 	}
 	var body roster.RetireBody
-	err := b.Node.Directory(func(v circlestate.View) error {
+	err := b.Node.ViewCircleState(func(v circlestate.View) error {
 		me, _ := v.Roster().Box(b.Key.BoxID())
 		body = roster.RetireBody{Circle: v.Roster().Circle(), Box: me.ID, Rev: me.Rev, Time: 5}
 		return nil
@@ -293,25 +293,25 @@ func (b *Box) Retire(ctx context.Context) error {
 		return err
 	}
 	change := circlestate.RosterChange{Change: roster.NewRetire(body, b.Key)}
-	out, err := b.Node.Command(ctx, circlestate.Command{Roster: &change})
+	out, err := b.Node.ProposeCommand(ctx, circlestate.Command{RosterChange: &change})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("retire %s: %s", b.Name, out.Code)
 	}
 	return err
 }
 
-// left waits until nothing waits at the box for other houses; with all, until it has neither a
+// waitUntilDrained waits until nothing waits at the box for other houses; with all, until it has neither a
 // space nor a vote.
-func (b *Box) left(ctx context.Context, all bool) error {
+func (b *Box) waitUntilDrained(ctx context.Context, all bool) error {
 	for {
 		st, err := b.Node.Status(ctx)
 		if err != nil {
 			return err
 		}
-		here := slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
-			return sh.Pending > 0 || all && (sh.Shard != ident.CircleShard && sh.Replica != 0 || b.votes(sh))
+		busy := slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
+			return sh.PendingWrites > 0 || all && (sh.Shard != ident.CircleShard && sh.Replica != 0 || b.isVoter(sh))
 		})
-		if !here {
+		if !busy {
 			return nil
 		}
 		select {
@@ -322,7 +322,7 @@ func (b *Box) left(ctx context.Context, all bool) error {
 	}
 }
 
-func (b *Box) votes(sh raftnode.ShardStatus) bool {
+func (b *Box) isVoter(sh raftnode.ShardStatus) bool {
 	return slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Voter && m.Box == b.Key.BoxID() })
 }
 
@@ -330,7 +330,7 @@ func (b *Box) votes(sh raftnode.ShardStatus) bool {
 func (c *Circle) TakeOver(ctx context.Context, name string) error {
 	b := c.Box(name)
 	var lost []ident.BoxID
-	for _, o := range c.All() {
+	for _, o := range c.AllBoxes() {
 		if o.Node == nil {
 			lost = append(lost, o.Key.BoxID())
 		}
@@ -350,17 +350,17 @@ func (b *Box) SignTakeover(lost ...ident.BoxID) func(circlestate.View) (roster.C
 		body := roster.TakeoverBody{Circle: r.Circle(), Box: b.Key.BoxID(), Era: r.Era() + 1, Head: r.Head(), Time: 3}
 		for _, m := range r.Members() {
 			if slices.Contains(lost, m.ID) {
-				body.Lost = append(body.Lost, roster.Lost{Box: m.ID, Rev: m.Rev})
+				body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: m.ID, Rev: m.Rev})
 			}
 		}
-		return roster.NewTakeover(body, b.Key, b.Keeper), nil
+		return roster.NewTakeover(body, b.Key, b.KeeperKey), nil
 	}
 }
 
-// Home lets a box come back that the others went on without: one that was given up is
+// Rejoin lets a box come back that the others went on without: one that was given up is
 // admitted again, and any gets its new place in the circle.
-func (c *Circle) Home(ctx context.Context, name string) error {
-	id, boxes, err := c.Place(ctx, name)
+func (c *Circle) Rejoin(ctx context.Context, name string) error {
+	id, boxes, err := c.Readmit(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -374,7 +374,7 @@ func (c *Circle) Home(ctx context.Context, name string) error {
 // MergeInto lets a box that went on without the others come back to them, who went on
 // without it: it leaves its branch of the circle for theirs.
 func (c *Circle) MergeInto(ctx context.Context, name string) error {
-	id, boxes, err := c.Place(ctx, name)
+	id, boxes, err := c.Readmit(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -382,17 +382,17 @@ func (c *Circle) MergeInto(ctx context.Context, name string) error {
 	if err := b.Node.MergeInto(ctx, id, boxes); err != nil {
 		return err
 	}
-	<-b.gone
+	<-b.exited
 	b.Stop()
 	return b.Start()
 }
 
-// Place is where the others have a box: it is admitted again if they gave it up.
-func (c *Circle) Place(ctx context.Context, name string) (ident.ReplicaID, []ident.BoxID, error) {
+// Readmit is where the others have a box: it is admitted again if they gave it up.
+func (c *Circle) Readmit(ctx context.Context, name string) (ident.ReplicaID, []ident.BoxID, error) {
 	b := c.Box(name)
-	others := slices.DeleteFunc(c.Up(), func(o *Box) bool { return o == b })
+	others := slices.DeleteFunc(c.RunningBoxes(), func(o *Box) bool { return o == b })
 	if len(others) == 0 {
-		return 0, nil, ErrDown
+		return 0, nil, ErrBoxDown
 	}
 	at := others[0]
 	var circle ident.CircleID
@@ -400,10 +400,10 @@ func (c *Circle) Place(ctx context.Context, name string) (ident.ReplicaID, []ide
 	var active bool
 	var boxes []ident.BoxID
 	replica := ident.ReplicaID(0)
-	err := at.Node.Directory(func(v circlestate.View) error {
+	err := at.Node.ViewCircleState(func(v circlestate.View) error {
 		circle = v.Roster().Circle()
 		box, _ = v.Roster().Box(b.Key.BoxID())
-		active = v.Roster().Active(box.ID)
+		active = v.Roster().IsActive(box.ID)
 		for _, m := range v.Roster().Members() {
 			boxes = append(boxes, m.ID)
 		}
@@ -422,7 +422,7 @@ func (c *Circle) Place(ctx context.Context, name string) (ident.ReplicaID, []ide
 		Circle: circle, Inviter: at.Key.BoxID(), Box: box.ID, Rev: box.Rev, BoxName: box.Name,
 		House: box.House, Keeper: box.Keeper, KeeperKey: box.KeeperKey, Time: 4,
 	}, at.Key, b.Key)
-	out, err := at.Node.Command(ctx, circlestate.Command{Admit: &circlestate.Admit{Change: change, Reads: 2}})
+	out, err := at.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, SupportedLevel: 2}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("admit %s again: %s", name, out.Code)
 	}
@@ -438,19 +438,19 @@ func SpaceID(name string) ident.ShardID {
 	return id
 }
 
-// NewSpace makes a space of the usual number of copies that belongs to the box's keeper.
-func (b *Box) NewSpace(ctx context.Context, name string) (ident.ShardID, error) {
-	return b.NewSpaceOf(ctx, name, 0)
+// CreateSpace makes a space of the usual number of copies that belongs to the box's keeper.
+func (b *Box) CreateSpace(ctx context.Context, name string) (ident.ShardID, error) {
+	return b.CreateSpaceWithCopies(ctx, name, 0)
 }
 
-// NewSpaceOf makes a space of a number of copies.
-func (b *Box) NewSpaceOf(ctx context.Context, name string, copies int) (ident.ShardID, error) {
+// CreateSpaceWithCopies makes a space of a number of copies.
+func (b *Box) CreateSpaceWithCopies(ctx context.Context, name string, copies int) (ident.ShardID, error) {
 	id := SpaceID(name)
-	first, err := b.Node.First(id, b.Account, copies)
+	first, err := b.Node.InitialReplicas(id, b.Account, copies)
 	if err != nil {
 		return 0, err
 	}
-	out, err := b.Node.Command(ctx, circlestate.Command{CreateSpace: &circlestate.NewSpace{
+	out, err := b.Node.ProposeCommand(ctx, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{
 		Space: circlestate.Space{ID: id, Name: name, Owner: b.Account, Copies: copies}, Replicas: first,
 	}})
 	if err == nil && out.Code != circlestate.Done {

@@ -32,14 +32,14 @@ func RunScript(t *testing.T, file string, cfg Config, rewrite bool) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	s := &script{t: t, cfg: cfg}
+	s := &scriptRunner{t: t, cfg: cfg}
 	defer s.close()
 	for _, block := range parseScript(string(text)) {
-		got := s.run(block.commands)
+		got := s.runBlock(block.commands)
 		if got != block.want && !rewrite {
-			t.Errorf("%s:%d: %s\ngot:\n%swant:\n%s", file, block.line, block.commands, got, block.want)
-			if s.c != nil {
-				s.c.Said.Dump(t, 60)
+			t.Errorf("%s:%d: %s\ngot:\n%swant:\n%s", file, block.startLine, block.commands, got, block.want)
+			if s.circle != nil {
+				s.circle.Logs.Dump(t, 60)
 			}
 			return // what follows builds on it
 		}
@@ -53,90 +53,92 @@ func RunScript(t *testing.T, file string, cfg Config, rewrite bool) {
 }
 
 type scriptBlock struct {
-	line                    int
+	startLine               int
 	comment, commands, want string
 }
 
-func parseScript(text string) []scriptBlock {
+func parseScript(source string) []scriptBlock {
 	var blocks []scriptBlock
-	b, wanting := scriptBlock{line: 1}, false
-	for i, line := range strings.Split(text, "\n") {
+	b, inExpected := scriptBlock{startLine: 1}, false
+	for i, text := range strings.Split(source, "\n") {
 		switch {
-		case wanting && line == "":
+		case inExpected && text == "":
 			blocks = append(blocks, b)
-			b, wanting = scriptBlock{line: i + 2}, false
-		case wanting:
-			b.want += line + "\n"
-		case line == "----":
-			wanting = true
-		case strings.HasPrefix(line, "#") || line == "":
-			b.comment += line + "\n"
+			b, inExpected = scriptBlock{startLine: i + 2}, false
+		case inExpected:
+			b.want += text + "\n"
+		case text == "----":
+			inExpected = true
+		case strings.HasPrefix(text, "#") || text == "":
+			b.comment += text + "\n"
 		default:
-			b.commands += line + "\n"
+			b.commands += text + "\n"
 		}
 	}
-	if wanting {
+	if inExpected {
 		blocks = append(blocks, b)
 	}
 	return blocks
 }
 
-// script is one run.
-type script struct {
-	t     *testing.T
-	cfg   Config
-	c     *Circle
-	out   strings.Builder
-	loads map[string]*load
+// scriptRunner is one run.
+type scriptRunner struct {
+	t      *testing.T
+	cfg    Config
+	circle *Circle
+	out    strings.Builder
+	loads  map[string]*backgroundLoad
 }
 
-// load is writes that go on beside the script.
-type load struct {
-	stop  chan struct{}
-	done  chan written
-	count int // of files; zero: until it is stopped
+// backgroundLoad is writes that go on beside the script.
+type backgroundLoad struct {
+	stop     chan struct{}
+	done     chan loadResult
+	maxFiles int // of files; zero: until it is stopped
 }
 
-// written is what became of a load.
-type written struct {
-	files, far int // written, and of them kept in two houses or more
-	failed     []string
+// loadResult is what became of a load.
+type loadResult struct {
+	files, replicated int // written, and of them kept in two houses or more
+	failures          []string
 }
 
-func (s *script) close() {
-	if s.c != nil {
-		s.c.Close()
+func (s *scriptRunner) close() {
+	if s.circle != nil {
+		s.circle.Close()
 	}
 }
 
-// patience is how long a command may take, in simulated time.
-const patience = 5 * time.Minute
+// commandTimeout is how long a command may take, in simulated time.
+const commandTimeout = 5 * time.Minute
 
-func (s *script) run(commands string) string {
+func (s *scriptRunner) runBlock(commands string) string {
 	s.out.Reset()
-	for _, line := range strings.Split(strings.TrimSpace(commands), "\n") {
-		ctx, cancel := context.WithTimeout(s.t.Context(), patience)
-		switch err := s.do(ctx, words(line)); {
-		case errors.Is(err, raftnode.ErrApart):
-			s.say("%v", raftnode.ErrApart) // the rest may differ from run to run
+	for _, text := range strings.Split(strings.TrimSpace(commands), "\n") {
+		ctx, cancel := context.WithTimeout(s.t.Context(), commandTimeout)
+		switch err := s.runCommand(ctx, parseCommandLine(text)); {
+		case errors.Is(err, raftnode.ErrPartitioned):
+			s.printLine("%v", raftnode.ErrPartitioned) // the rest may differ from run to run
 		case err != nil:
-			s.say("error: %v", err)
+			s.printLine("error: %v", err)
 		}
 		cancel()
 	}
 	return s.out.String()
 }
 
-func (s *script) say(format string, args ...any) { fmt.Fprintf(&s.out, format+"\n", args...) }
+func (s *scriptRunner) printLine(format string, args ...any) {
+	fmt.Fprintf(&s.out, format+"\n", args...)
+}
 
-// line is one command: its words, and those of the form key=value.
-type line struct {
+// commandLine is one command: its words, and those of the form key=value.
+type commandLine struct {
 	words []string
 	opts  map[string]string
 }
 
-func words(text string) line {
-	l := line{opts: map[string]string{}}
+func parseCommandLine(text string) commandLine {
+	l := commandLine{opts: map[string]string{}}
 	for _, w := range strings.Fields(text) {
 		if k, v, ok := strings.Cut(w, "="); ok {
 			l.opts[k] = v
@@ -148,21 +150,21 @@ func words(text string) line {
 }
 
 // arg returns the i-th word after the command, "" when there is none.
-func (l line) arg(i int) string {
+func (l commandLine) arg(i int) string {
 	if i+1 < len(l.words) {
 		return l.words[i+1]
 	}
 	return ""
 }
 
-func (l line) num(key string) int {
+func (l commandLine) intOption(key string) int {
 	n, _ := strconv.Atoi(l.opts[key])
 	return n
 }
 
-func (s *script) do(ctx context.Context, l line) error {
-	if s.c == nil {
-		if err := s.begin(l); err != nil || l.words[0] == "circle" {
+func (s *scriptRunner) runCommand(ctx context.Context, l commandLine) error {
+	if s.circle == nil {
+		if err := s.createCircle(l); err != nil || l.words[0] == "circle" {
 			return err
 		}
 	}
@@ -173,72 +175,72 @@ func (s *script) do(ctx context.Context, l line) error {
 	return command(ctx, l)
 }
 
-func (s *script) begin(l line) error {
+func (s *scriptRunner) createCircle(l commandLine) error {
 	if l.words[0] == "circle" {
-		s.cfg.KeepEntries, s.cfg.CutEntries = uint64(l.num("keep")), uint64(l.num("cut"))
+		s.cfg.RetainedLogEntries, s.cfg.CompactionThreshold = uint64(l.intOption("keep")), uint64(l.intOption("cut"))
 		if d, err := time.ParseDuration(l.opts["promote"]); err == nil {
-			s.cfg.PromoteAfter = d
+			s.cfg.SecondVoterDelay = d
 		}
 	}
-	s.c, s.loads = New(s.t, s.cfg), map[string]*load{}
+	s.circle, s.loads = New(s.t, s.cfg), map[string]*backgroundLoad{}
 	latency, _ := time.ParseDuration(l.opts["latency"])
-	s.c.Mesh.SetLinks(transport.Link{Latency: latency, Jitter: latency / 4})
+	s.circle.Mesh.SetDefaultLink(transport.LinkConfig{Latency: latency, Jitter: latency / 4})
 	return nil
 }
 
-func (s *script) commands() map[string]func(context.Context, line) error {
-	return map[string]func(context.Context, line) error{
-		"add-box":   s.addBox,    // BOX [house=HOUSE]
-		"space":     s.space,     // NAME [at=BOX] [copies=N]
-		"put":       s.put,       // BOX SPACE PATH TEXT [size=BYTES] [insist=HOUSES]
-		"get":       s.get,       // BOX SPACE PATH
-		"mkdir":     s.mkdir,     // BOX SPACE PATH
-		"move":      s.move,      // BOX SPACE PATH PATH
-		"remove":    s.remove,    // BOX SPACE PATH
-		"list":      s.list,      // BOX SPACE [PATH]
-		"removed":   s.removed,   // BOX SPACE
-		"partition": s.partition, // BOX… [/ BOX…]: these, those, and the others
-		"cut":       s.cut,       // FROM TO: one direction
-		"heal":      s.heal,
-		"crash":     s.crash,    // BOX… or "all"
-		"restart":   s.restart,  // BOX… or "all"
-		"stop":      s.stop,     // BOX…
-		"burn":      s.burn,     // BOX
-		"gone":      s.gone,     // BOX [replacement=BOX]
-		"takeover":  s.takeover, // BOX: it goes on without those that are down
-		"home":      s.home,     // BOX: it comes back to those that went on without it
-		"give-way":  s.giveWay,  // BOX: it leaves its branch for that of those who went on without it
-		"replace":   s.replace,  // OLD NEW house=HOUSE: add-box and gone
-		"compact":   s.compact,  // BOX SPACE: waits until the log there is cut
-		"snapshot":  s.snapshot,
-		"load":      s.load,    // NAME BOX SPACE every=DURATION [count=FILES]: files put until load-end, or so many
-		"load-end":  s.loadEnd, // NAME [anywhere]
-		"wait":      s.wait,    // see waits
-		"status":    s.status,  // BOX
+func (s *scriptRunner) commands() map[string]func(context.Context, commandLine) error {
+	return map[string]func(context.Context, commandLine) error{
+		"add-box":   s.cmdAddBox,      // BOX [house=HOUSE]
+		"space":     s.cmdCreateSpace, // NAME [at=BOX] [copies=N]
+		"put":       s.cmdPut,         // BOX SPACE PATH TEXT [size=BYTES] [insist=HOUSES]
+		"get":       s.cmdGet,         // BOX SPACE PATH
+		"mkdir":     s.cmdMkdir,       // BOX SPACE PATH
+		"move":      s.cmdMove,        // BOX SPACE PATH PATH
+		"remove":    s.cmdRemove,      // BOX SPACE PATH
+		"list":      s.cmdList,        // BOX SPACE [PATH]
+		"removed":   s.cmdListTrash,   // BOX SPACE
+		"partition": s.cmdPartition,   // BOX… [/ BOX…]: these, those, and the others
+		"cut":       s.cmdCutLink,     // FROM TO: one direction
+		"heal":      s.cmdHealNetwork,
+		"crash":     s.cmdCrash,             // BOX… or "all"
+		"restart":   s.cmdRestart,           // BOX… or "all"
+		"stop":      s.cmdStop,              // BOX…
+		"burn":      s.cmdDestroyBox,        // BOX
+		"gone":      s.cmdDeclareLost,       // BOX [replacement=BOX]
+		"takeover":  s.cmdTakeover,          // BOX: it goes on without those that are down
+		"home":      s.cmdRejoin,            // BOX: it comes back to those that went on without it
+		"give-way":  s.cmdMergeInto,         // BOX: it leaves its branch for that of those who went on without it
+		"replace":   s.cmdReplaceBox,        // OLD NEW house=HOUSE: add-box and gone
+		"compact":   s.cmdWaitForCompaction, // BOX SPACE: waits until the log there is cut
+		"snapshot":  s.cmdReportSnapshot,
+		"load":      s.cmdStartLoad, // NAME BOX SPACE every=DURATION [count=FILES]: files put until load-end, or so many
+		"load-end":  s.cmdEndLoad,   // NAME [anywhere]
+		"wait":      s.cmdWait,      // see waits
+		"status":    s.cmdStatus,    // BOX
 	}
 }
 
-func (s *script) addBox(ctx context.Context, l line) error {
+func (s *scriptRunner) cmdAddBox(ctx context.Context, l commandLine) error {
 	house := l.opts["house"]
 	if house == "" {
 		house = l.arg(0) + " house"
 	}
-	_, err := s.c.Add(ctx, l.arg(0), house)
+	_, err := s.circle.AddBox(ctx, l.arg(0), house)
 	return err
 }
 
-func (s *script) space(ctx context.Context, l line) error {
-	at := s.c.anyUp()
+func (s *scriptRunner) cmdCreateSpace(ctx context.Context, l commandLine) error {
+	at := s.circle.anyRunningBox()
 	if l.opts["at"] != "" {
-		at = s.c.Box(l.opts["at"])
+		at = s.circle.Box(l.opts["at"])
 	}
-	_, err := at.NewSpaceOf(ctx, l.arg(0), l.num("copies"))
+	_, err := at.CreateSpaceWithCopies(ctx, l.arg(0), l.intOption("copies"))
 	return err
 }
 
-// where returns the box and the space that a command is about.
-func (s *script) where(l line) (*Box, ident.ShardID) {
-	b := s.c.Box(l.arg(0))
+// boxAndSpace returns the box and the space that a command is about.
+func (s *scriptRunner) boxAndSpace(l commandLine) (*Box, ident.ShardID) {
+	b := s.circle.Box(l.arg(0))
 	if b.Node == nil {
 		s.t.Fatalf("%v: box %s is down", l.words, b.Name)
 	}
@@ -248,43 +250,43 @@ func (s *script) where(l line) (*Box, ident.ShardID) {
 	return b, SpaceID(l.arg(1))
 }
 
-// answer prints what became of a write.
-func (s *script) answer(out catalog.Outcome, kept int, err error) error {
+// printWriteResult prints what became of a write.
+func (s *scriptRunner) printWriteResult(out catalog.Outcome, copies int, err error) error {
 	switch {
-	case errors.Is(err, raftnode.ErrNeedsHouse):
-		s.say("needs one more house")
+	case errors.Is(err, raftnode.ErrNotEnoughHouses):
+		s.printLine("needs one more house")
 	case err != nil:
 		return err
 	case out.Status != catalog.Done:
-		s.say("%v %s, kept in %s", out.Status, out.Name, houses(kept))
+		s.printLine("%v %s, kept in %s", out.Status, out.Name, formatHouseCount(copies))
 	default:
-		s.say("kept in %s", houses(kept))
+		s.printLine("kept in %s", formatHouseCount(copies))
 	}
 	return nil
 }
 
-func houses(n int) string {
+func formatHouseCount(n int) string {
 	if n == 1 {
 		return "1 house"
 	}
 	return fmt.Sprintf("%d houses", n)
 }
 
-func (s *script) put(ctx context.Context, l line) error {
-	b, space := s.where(l)
+func (s *scriptRunner) cmdPut(ctx context.Context, l commandLine) error {
+	b, space := s.boxAndSpace(l)
 	data := []byte(strings.Join(l.words[min(4, len(l.words)):], " "))
-	if size := l.num("size"); size > 0 {
-		data = Pattern(size)
+	if size := l.intOption("size"); size > 0 {
+		data = PatternBytes(size)
 	}
-	op, err := b.PutOp(ctx, space, l.arg(2), data)
+	op, err := b.PreparePut(ctx, space, l.arg(2), data)
 	if err != nil {
 		return err
 	}
-	return s.answer(b.Node.Space(space).Write(ctx, b.Account, op, l.num("insist")))
+	return s.printWriteResult(b.Node.Space(space).Write(ctx, b.Account, op, l.intOption("insist")))
 }
 
-// Pattern returns n bytes that are the same at every call.
-func Pattern(n int) []byte {
+// PatternBytes returns n bytes that are the same at every call.
+func PatternBytes(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
 		b[i] = byte(i*7 + i>>10)
@@ -292,39 +294,39 @@ func Pattern(n int) []byte {
 	return b
 }
 
-func (s *script) get(ctx context.Context, l line) error {
-	b, space := s.where(l)
+func (s *scriptRunner) cmdGet(ctx context.Context, l commandLine) error {
+	b, space := s.boxAndSpace(l)
 	data, err := b.Get(ctx, space, l.arg(2))
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
-		s.say("not found")
+		s.printLine("not found")
 	case err != nil:
 		return err
 	case len(data) > 100:
-		s.say("%d bytes, hash %.4x", len(data), sha256.Sum256(data))
+		s.printLine("%d bytes, hash %.4x", len(data), sha256.Sum256(data))
 	default:
-		s.say("%s", data)
+		s.printLine("%s", data)
 	}
 	return nil
 }
 
-func (s *script) mkdir(ctx context.Context, l line) error {
-	b, space := s.where(l)
-	return s.answer(b.Mkdir(ctx, space, l.arg(2)))
+func (s *scriptRunner) cmdMkdir(ctx context.Context, l commandLine) error {
+	b, space := s.boxAndSpace(l)
+	return s.printWriteResult(b.Mkdir(ctx, space, l.arg(2)))
 }
 
-func (s *script) move(ctx context.Context, l line) error {
-	b, space := s.where(l)
-	return s.answer(b.Move(ctx, space, l.arg(2), l.arg(3)))
+func (s *scriptRunner) cmdMove(ctx context.Context, l commandLine) error {
+	b, space := s.boxAndSpace(l)
+	return s.printWriteResult(b.Move(ctx, space, l.arg(2), l.arg(3)))
 }
 
-func (s *script) remove(ctx context.Context, l line) error {
-	b, space := s.where(l)
-	return s.answer(b.Remove(ctx, space, l.arg(2)))
+func (s *scriptRunner) cmdRemove(ctx context.Context, l commandLine) error {
+	b, space := s.boxAndSpace(l)
+	return s.printWriteResult(b.Remove(ctx, space, l.arg(2)))
 }
 
-func (s *script) list(ctx context.Context, l line) error {
-	b, space := s.where(l)
+func (s *scriptRunner) cmdList(ctx context.Context, l commandLine) error {
+	b, space := s.boxAndSpace(l)
 	entries, err := b.Node.Space(space).List(ctx, l.arg(2), "", 1000)
 	if err != nil {
 		return err
@@ -337,15 +339,15 @@ func (s *script) list(ctx context.Context, l line) error {
 		}
 		names = append(names, name)
 	}
-	s.say("%s", strings.Join(names, ", "))
+	s.printLine("%s", strings.Join(names, ", "))
 	return nil
 }
 
-func (s *script) removed(ctx context.Context, l line) error {
-	b, space := s.where(l)
-	rows, err := b.Node.Space(space).Removed(ctx, "", 1000)
+func (s *scriptRunner) cmdListTrash(ctx context.Context, l commandLine) error {
+	b, space := s.boxAndSpace(l)
+	rows, err := b.Node.Space(space).ListTrash(ctx, "", 1000)
 	for _, r := range rows {
-		s.say("%s", r.Path)
+		s.printLine("%s", r.Path)
 	}
 	return err
 }

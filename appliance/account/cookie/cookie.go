@@ -14,69 +14,69 @@ import (
 
 // Plain names.
 const (
-	// Session has the token of whoever is logged in.
-	Session = "redhen_session"
+	// SessionName has the token of whoever is logged in.
+	SessionName = "redhen_session"
 	// Mark, and an account, has what tells that they were logged in here.
-	Mark = "redhen_known_"
-	// Order is how somebody likes lists, Zone the browser's time zone.
-	Order = "redhen_order"
-	Zone  = "redhen_zone"
+	KnownBrowserPrefix = "redhen_known_"
+	// SortOrderName is how somebody likes lists, Zone the browser's time zone.
+	SortOrderName = "redhen_order"
+	TimeZoneName  = "redhen_zone"
 )
 
 const (
-	bound        = "__Host-"
-	boundSession = bound + "redhen"
-	// twin ends the value of a boundSession that counts only beside the same Session: a box of level 1 logs
+	hostPrefix      = "__Host-"
+	hostSessionName = hostPrefix + "redhen"
+	// pairedSuffix ends the value of a hostSessionName that counts only beside the same Session: a box of level 1 logs
 	// somebody out by removing that alone.
-	twin = "."
+	pairedSuffix = "."
 )
 
-// kept reports whether a plain name is one that has another on https.
-func kept(name string) bool {
-	return name == Session || name == i18n.Cookie || name == Order || name == Zone || strings.HasPrefix(name, Mark)
+// isProtectedName reports whether a plain name is one that has another on https.
+func isProtectedName(name string) bool {
+	return name == SessionName || name == i18n.LanguageCookie || name == SortOrderName || name == TimeZoneName || strings.HasPrefix(name, KnownBrowserPrefix)
 }
 
 // Set has a browser keep a cookie of a plain name, or remove it. On https that is one that no site can set, and
 // while a box of level 1 may be in the circle also the plain one, which is all that it knows.
 func Set(w http.ResponseWriter, r *http.Request, c http.Cookie) {
 	c.HttpOnly, c.SameSite, c.Secure = true, http.SameSiteLaxMode, r.TLS != nil
-	both := r.Context().Value(strictKey{}) == nil
-	if !c.Secure || both || c.MaxAge < 0 {
+	alsoPlain := r.Context().Value(strictModeKey{}) == nil
+	if !c.Secure || alsoPlain || c.MaxAge < 0 {
 		http.SetCookie(w, &c)
 	}
 	if c.Secure {
-		setBound(w, c, both)
+		setHostPrefixed(w, c, alsoPlain)
 	}
 }
 
-func setBound(w http.ResponseWriter, c http.Cookie, both bool) {
+func setHostPrefixed(w http.ResponseWriter, c http.Cookie, alsoPlain bool) {
 	c.HttpOnly, c.SameSite, c.Secure, c.Path = true, http.SameSiteLaxMode, true, "/"
-	if c.Name != Session {
-		c.Name = bound + c.Name
-	} else if c.Name = boundSession; both && c.Value != "" {
-		c.Value += twin
+	if c.Name != SessionName {
+		c.Name = hostPrefix + c.Name
+	} else if c.Name = hostSessionName; alsoPlain && c.Value != "" {
+		c.Value += pairedSuffix
 	}
 	http.SetCookie(w, &c)
 }
 
-// Foreign reports whether a browser says that a page of another origin has caused a request, other than by
+// IsCrossOrigin reports whether a browser says that a page of another origin has caused a request, other than by
 // leading its visitor here. SameSite does not keep cookies from those that come from a sub-name.
-func Foreign(r *http.Request) bool {
-	from := r.Header.Get("Sec-Fetch-Site")
-	if from != "same-site" && from != "cross-site" {
+func IsCrossOrigin(r *http.Request) bool {
+	fetchSite := r.Header.Get("Sec-Fetch-Site")
+	if fetchSite != "same-site" && fetchSite != "cross-site" {
 		return false
 	}
 	return r.Method != http.MethodGet || r.Header.Get("Sec-Fetch-Dest") != "document"
 }
 
-// Token returns that of the session which a request shows. With two it is nobody's: one was planted.
-func Token(r *http.Request) (string, bool) {
-	token := only(r, Session)
-	return token, token != "" && !Foreign(r)
+// SessionToken returns that of the session which a request shows. With two it is nobody's: one was planted.
+func SessionToken(r *http.Request) (string, bool) {
+	token := singleCookieValue(r, SessionName)
+	return token, token != "" && !IsCrossOrigin(r)
 }
 
-// only returns the value of the one cookie of a name; empty for none, and for several.
-func only(r *http.Request, name string) string {
+// singleCookieValue returns the value of the one cookie of a name; empty for none, and for several.
+func singleCookieValue(r *http.Request, name string) string {
 	if all := r.CookiesNamed(name); len(all) == 1 {
 		return all[0].Value
 	}

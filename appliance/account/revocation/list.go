@@ -10,102 +10,102 @@ import (
 	"redhen/provision/ident"
 )
 
-// TokenLife is how long a token of a session holds at most.
-const TokenLife = 30 * 24 * time.Hour
+// MaxTokenLifetime is how long a token of a session holds at most.
+const MaxTokenLifetime = 30 * 24 * time.Hour
 
 const (
-	entrySize  = 8 + 4 + 8 + 4 // the fields, big-endian, and their CRC-32
-	maxEntries = 2500          // fit into one value of the directory
-	everyOne   = 0             // as a session: all tokens of the account that were issued before
+	encodedEntrySize = 8 + 4 + 8 + 4 // the fields, big-endian, and their CRC-32
+	maxEntries       = 2500          // fit into one value of the directory
+	allSessions      = 0             // as a session: all tokens of the account that were issued before
 )
 
-// entry is one log-out.
-type entry struct {
-	whose
-	at int64 // Unix milliseconds
+// logoutEntry is one log-out.
+type logoutEntry struct {
+	sessionKey
+	unixMillis int64 // Unix milliseconds
 }
 
-type whose struct {
-	account uint64 // a hash of its ID
-	session uint32
+type sessionKey struct {
+	accountHash uint64 // a hash of its ID
+	sessionID   uint32
 }
 
-func newEntry(account ident.AccountID, session uint32, at time.Time) entry {
+func newLogoutEntry(account ident.AccountID, session uint32, at time.Time) logoutEntry {
 	sum := sha256.Sum256([]byte(account))
-	return entry{whose{binary.BigEndian.Uint64(sum[:]), session}, at.UnixMilli()}
+	return logoutEntry{sessionKey{binary.BigEndian.Uint64(sum[:]), session}, at.UnixMilli()}
 }
 
-// list is the log-outs at one box, the oldest first. None goes because of its age, so no
+// logoutList is the log-outs at one box, the oldest first. None goes because of its age, so no
 // clock that is wrong brings a session back.
-type list []entry
+type logoutList []logoutEntry
 
-// ends reports whether the list ends a token that was issued at token.at.
-func (l list) ends(token entry) bool {
-	return slices.ContainsFunc(l, func(e entry) bool {
-		if e.whose == (whose{token.account, everyOne}) { // not all before: a box may think that it is 1970
-			return token.at <= e.at && e.at-token.at <= TokenLife.Milliseconds()
+// revokes reports whether the list ends a token that was issued at token.at.
+func (l logoutList) revokes(token logoutEntry) bool {
+	return slices.ContainsFunc(l, func(e logoutEntry) bool {
+		if e.sessionKey == (sessionKey{token.accountHash, allSessions}) { // not all before: a box may think that it is 1970
+			return token.unixMillis <= e.unixMillis && e.unixMillis-token.unixMillis <= MaxTokenLifetime.Milliseconds()
 		}
-		return e.whose == token.whose
+		return e.sessionKey == token.sessionKey
 	})
 }
 
-// with returns a new list of both.
-func (l list) with(newer list) (all list) {
-	index := map[whose]int{}
+// merge returns a new list of both.
+func (l logoutList) merge(newer logoutList) (all logoutList) {
+	index := map[sessionKey]int{}
 	for _, e := range slices.Concat(l, newer) {
-		if i, ok := index[e.whose]; ok {
-			all[i].at = max(all[i].at, e.at)
+		if i, ok := index[e.sessionKey]; ok {
+			all[i].unixMillis = max(all[i].unixMillis, e.unixMillis)
 		} else {
-			index[e.whose] = len(all)
+			index[e.sessionKey] = len(all)
 			all = append(all, e)
 		}
 	}
 	for len(all) > maxEntries {
-		all = all.folded()
+		all = all.compact()
 	}
 	return all
 }
 
-// folded makes room: the two oldest entries of the account that has most become one that
+// compact makes room: the two oldest entries of the account that has most become one that
 // ends all its tokens up to then. Those are long over, unless it logs out all day.
-func (l list) folded() list {
-	counts, most := map[uint64]int{}, l[0].account
+func (l logoutList) compact() logoutList {
+	counts, topAccount := map[uint64]int{}, l[0].accountHash
 	for _, e := range l {
-		if counts[e.account]++; counts[e.account] > counts[most] {
-			most = e.account
+		if counts[e.accountHash]++; counts[e.accountHash] > counts[topAccount] {
+			topAccount = e.accountHash
 		}
 	}
-	if counts[most] < 2 {
+	if counts[topAccount] < 2 {
 		return l[1:]
 	}
-	first := slices.IndexFunc(l, func(e entry) bool { return e.whose == whose{most, everyOne} })
-	single := func(e entry) bool { return e.account == most && e.session != everyOne }
+	first := slices.IndexFunc(l, func(e logoutEntry) bool { return e.sessionKey == sessionKey{topAccount, allSessions} })
+	isSingleSession := func(e logoutEntry) bool { return e.accountHash == topAccount && e.sessionID != allSessions }
 	if first < 0 {
-		first = slices.IndexFunc(l, single)
-		l[first].session = everyOne
+		first = slices.IndexFunc(l, isSingleSession)
+		l[first].sessionID = allSessions
 	}
-	next := slices.IndexFunc(l, single)
-	l[first].at = max(l[first].at, l[next].at)
+	next := slices.IndexFunc(l, isSingleSession)
+	l[first].unixMillis = max(l[first].unixMillis, l[next].unixMillis)
 	return slices.Delete(l, next, next+1)
 }
 
-func (l list) encode() (b []byte) {
+func (l logoutList) encode() (b []byte) {
 	for _, e := range l {
 		start := len(b)
-		b = binary.BigEndian.AppendUint64(b, e.account)
-		b = binary.BigEndian.AppendUint32(b, e.session)
-		b = binary.BigEndian.AppendUint64(b, uint64(e.at))
+		b = binary.BigEndian.AppendUint64(b, e.accountHash)
+		b = binary.BigEndian.AppendUint32(b, e.sessionID)
+		b = binary.BigEndian.AppendUint64(b, uint64(e.unixMillis))
 		b = binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b[start:]))
 	}
 	return b
 }
 
-// decode returns the entries that are whole.
-func decode(b []byte) list {
-	l := make(list, 0, len(b)/entrySize)
-	for ; len(b) >= entrySize; b = b[entrySize:] {
+// decodeLogoutList returns the entries that are whole.
+func decodeLogoutList(b []byte) logoutList {
+	l := make(logoutList, 0, len(b)/encodedEntrySize)
+	for ; len(b) >= encodedEntrySize; b = b[encodedEntrySize:] {
 		if crc32.ChecksumIEEE(b[:20]) == binary.BigEndian.Uint32(b[20:]) {
-			l = append(l, entry{whose{binary.BigEndian.Uint64(b), binary.BigEndian.Uint32(b[8:])}, int64(binary.BigEndian.Uint64(b[12:]))})
+			l = append(l, logoutEntry{sessionKey{binary.BigEndian.Uint64(b), binary.BigEndian.Uint32(b[8:])}, int64(binary.BigEndian.Uint64(b[12:]))})
 		}
 	}
 	return l

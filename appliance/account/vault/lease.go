@@ -11,91 +11,91 @@ import (
 )
 
 const (
-	leaseFor   = 2 * time.Minute
-	leaseAgain = 5 * time.Second
-	leaseBelow = "lease/"
+	leaseDuration     = 2 * time.Minute
+	leasePollInterval = 5 * time.Second
+	leaseNamePrefix   = "lease/"
 )
 
 // Lease is a lock that the circle gave to this box. It is kept by renewal until it is
 // given back; the box dies, and it ends by itself two minutes later.
 type Lease struct {
-	v      *Vault
-	name   string
-	holder [16]byte
-	end    context.CancelFunc
-	done   sync.WaitGroup
+	vault        *Vault
+	name         string
+	holderID     [16]byte
+	stopRenewal  context.CancelFunc
+	renewalGroup sync.WaitGroup
 }
 
-// Take waits until nobody holds the lease, and takes it. One that is not renewed any more
+// AcquireLease waits until nobody holds the lease, and takes it. One that is not renewed any more
 // it gives back for its holder, by whose clock it may have years left.
-func (v *Vault) Take(ctx context.Context, name string) (*Lease, error) {
+func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 	var seen circlestate.Lease
 	for since := time.Now(); ; {
-		l, ok, err := v.TryTake(ctx, name)
+		l, ok, err := v.TryAcquireLease(ctx, name)
 		if err != nil || ok {
 			return l, err
 		}
-		if held := v.held(name); held != seen {
+		if held := v.currentLease(name); held != seen {
 			seen, since = held, time.Now()
-		} else if time.Since(since) > 2*leaseFor {
-			left := Lease{v: v, name: leaseBelow + name, holder: held.Holder}
-			_ = left.ask(ctx, 0) // the next try shows what came of it
+		} else if time.Since(since) > 2*leaseDuration {
+			abandoned := Lease{vault: v, name: leaseNamePrefix + name, holderID: held.Holder}
+			_ = abandoned.propose(ctx, 0) // the next try shows what came of it
 		}
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-time.After(leaseAgain):
+		case <-time.After(leasePollInterval):
 		}
 	}
 }
 
-// held returns a lease as the directory has it, zero when that is not known.
-func (v *Vault) held(name string) (l circlestate.Lease) {
-	_ = v.cfg.Node.Directory(func(d circlestate.View) error {
-		l, _ = d.Lease(leaseBelow + name)
+// currentLease returns a lease as the directory has it, zero when that is not known.
+func (v *Vault) currentLease(name string) (l circlestate.Lease) {
+	_ = v.cfg.Node.ViewCircleState(func(d circlestate.View) error {
+		l, _ = d.Lease(leaseNamePrefix + name)
 		return nil
 	})
 	return l
 }
 
-// TryTake takes the lease if nobody holds it.
-func (v *Vault) TryTake(ctx context.Context, name string) (*Lease, bool, error) {
-	l := &Lease{v: v, name: leaseBelow + name}
-	rand.Read(l.holder[:])
-	if err := l.ask(ctx, leaseFor); errors.Is(err, ErrRefused) {
+// TryAcquireLease takes the lease if nobody holds it.
+func (v *Vault) TryAcquireLease(ctx context.Context, name string) (*Lease, bool, error) {
+	l := &Lease{vault: v, name: leaseNamePrefix + name}
+	rand.Read(l.holderID[:])
+	if err := l.propose(ctx, leaseDuration); errors.Is(err, ErrRejected) {
 		return nil, false, nil
 	} else if err != nil {
 		return nil, false, err
 	}
-	life, end := context.WithCancel(context.WithoutCancel(ctx))
-	l.end = end
-	l.done.Go(func() { l.keep(life) })
+	renewalCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	l.stopRenewal = cancel
+	l.renewalGroup.Go(func() { l.renewLoop(renewalCtx) })
 	return l, true, nil
 }
 
-func (l *Lease) ask(ctx context.Context, d time.Duration) error {
-	return l.v.command(ctx, circlestate.Command{TakeLease: &circlestate.TakeLease{Name: l.name, Holder: l.holder, For: d.Milliseconds()}})
+func (l *Lease) propose(ctx context.Context, d time.Duration) error {
+	return l.vault.propose(ctx, circlestate.Command{TakeLease: &circlestate.TakeLease{Name: l.name, Holder: l.holderID, Duration: d.Milliseconds()}})
 }
 
-// keep makes the lease longer until ctx ends.
-func (l *Lease) keep(ctx context.Context) {
+// renewLoop makes the lease longer until ctx ends.
+func (l *Lease) renewLoop(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(leaseFor / 3):
+		case <-time.After(leaseDuration / 3):
 		}
-		once, done := context.WithTimeout(ctx, leaseFor/3)
-		if err := l.ask(once, leaseFor); err != nil && ctx.Err() == nil {
-			l.v.cfg.Logger.Warn("lease not kept", "name", l.name, "err", err)
+		attemptCtx, cancel := context.WithTimeout(ctx, leaseDuration/3)
+		if err := l.propose(attemptCtx, leaseDuration); err != nil && ctx.Err() == nil {
+			l.vault.cfg.Logger.Warn("lease not kept", "name", l.name, "err", err)
 		}
-		done()
+		cancel()
 	}
 }
 
 // Release gives the lease back.
 func (l *Lease) Release(ctx context.Context) error {
-	l.end()
-	l.done.Wait()
-	return l.ask(ctx, 0)
+	l.stopRenewal()
+	l.renewalGroup.Wait()
+	return l.propose(ctx, 0)
 }

@@ -15,23 +15,23 @@ import (
 //
 // Several boxes may do so at once. What one leaves half done, Run finishes at any other.
 func (v *Vault) Rotate(ctx context.Context) error {
-	s, err := v.read()
-	if err != nil || s.newest == 0 {
+	s, err := v.readRingState()
+	if err != nil || s.newestNumber == 0 {
 		return err
 	}
-	if err := v.begin(ctx, s.newest+1); err != nil {
+	if err := v.createRing(ctx, s.newestNumber+1); err != nil {
 		return err
 	}
-	return v.finish(ctx)
+	return v.finishRotation(ctx)
 }
 
-// finish brings all values to the newest ring, and then drops the older rings.
-func (v *Vault) finish(ctx context.Context) error {
-	s, err := v.read()
-	if err != nil || len(s.older) == 0 {
+// finishRotation brings all values to the newest ring, and then drops the older rings.
+func (v *Vault) finishRotation(ctx context.Context) error {
+	s, err := v.readRingState()
+	if err != nil || len(s.olderNumbers) == 0 {
 		return err
 	}
-	secret, err := v.secret(s.newest)
+	secret, err := v.ringSecret(s.newestNumber)
 	if err != nil {
 		return err
 	}
@@ -40,36 +40,36 @@ func (v *Vault) finish(ctx context.Context) error {
 		return err
 	}
 	for _, name := range names {
-		if err := untilUnchanged(ctx, func() error { return v.reseal(ctx, name, s.newest, secret) }); err != nil {
+		if err := retryOnConflict(ctx, func() error { return v.reencrypt(ctx, name, s.newestNumber, secret) }); err != nil {
 			return err
 		}
 	}
-	for _, n := range s.older {
-		if err := v.command(ctx, circlestate.Command{DropSealed: &circlestate.DropSealed{Name: ringName(n)}}); err != nil {
+	for _, n := range s.olderNumbers {
+		if err := v.propose(ctx, circlestate.Command{DropSealed: &circlestate.DropSealed{Name: ringName(n)}}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// reseal brings a value from an older ring to this one.
+// reencrypt brings a value from an older ring to this one.
 //
 // Invariant: no value goes back to an older ring, which may be dropped by now.
-func (v *Vault) reseal(ctx context.Context, name string, ring uint64, secret [32]byte) error {
-	old, err := v.sealed(valuesBelow + name)
+func (v *Vault) reencrypt(ctx context.Context, name string, ringNumber uint64, secret [32]byte) error {
+	old, err := v.readRecord(valueNamePrefix + name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // removed meanwhile
 	}
-	var b box
-	if err != nil || wire.Unmarshal(old.Value, &b) == nil && b.Ring >= ring {
+	var b encryptedValue
+	if err != nil || wire.Unmarshal(old.Value, &b) == nil && b.RingNumber >= ringNumber {
 		return err
 	}
-	value, err := v.open(name, old.Value)
+	value, err := v.decrypt(name, old.Value)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // its ring is dropped: it needs none of those that are left
 	}
 	if err != nil {
 		return err
 	}
-	return v.put(ctx, name, value, ring, secret, old.Version)
+	return v.putIfVersion(ctx, name, value, ringNumber, secret, old.Version)
 }

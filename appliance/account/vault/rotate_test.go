@@ -13,50 +13,50 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// crossed is a node at which something happens before one of its commands is decided.
-type crossed struct {
-	node
-	after int // commands
-	by    func() error
+// interruptedNode is a node at which something happens before one of its commands is decided.
+type interruptedNode struct {
+	fakeNode
+	commandsBeforeHook int // commands
+	hook               func() error
 }
 
-func (n *crossed) Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
-	if n.after--; n.after == -1 {
-		if err := n.by(); err != nil {
+func (n *interruptedNode) ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	if n.commandsBeforeHook--; n.commandsBeforeHook == -1 {
+		if err := n.hook(); err != nil {
 			return circlestate.Outcome{}, err
 		}
 	}
-	return n.node.Command(ctx, c)
+	return n.fakeNode.ProposeCommand(ctx, c)
 }
 
 // The lead may move at any step of a change of the secret: the box breaks off, or goes on beside the next one.
-func TestOneSecretIsLeftWhateverCrossesItsChange(t *testing.T) {
-	type deed func(context.Context, *Vault, map[string]string) error
+func TestRotate_LeavesOneSecretWhenInterrupted(t *testing.T) {
+	type operation func(context.Context, *Vault, map[string]string) error
 	rotate := func(ctx context.Context, v *Vault, _ map[string]string) error { return v.Rotate(ctx) }
-	breakOff := func(context.Context, *Vault, map[string]string) error { return raftnode.ErrApart }
-	put := func(name string) deed {
+	abort := func(context.Context, *Vault, map[string]string) error { return raftnode.ErrPartitioned }
+	put := func(name string) operation {
 		return func(ctx context.Context, v *Vault, want map[string]string) error {
 			want[name] = "new"
 			return v.Put(ctx, name, []byte("new"))
 		}
 	}
 	for name, tc := range map[string]struct {
-		first, second deed
+		first, second operation
 		steps         int
 	}{
-		"broken off": {rotate, breakOff, 4}, "two at once": {rotate, rotate, 4}, "a put in between": {rotate, put("x"), 4},
+		"broken off": {rotate, abort, 4}, "two at once": {rotate, rotate, 4}, "a put in between": {rotate, put("x"), 4},
 		"within a put": {put("x"), rotate, 1}, "within a first put": {put("z"), rotate, 1},
 	} {
 		for step := range tc.steps {
 			t.Run(fmt.Sprint(name, " ", step), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					ctx, want := t.Context(), map[string]string{"x": "old", "y": "old"}
-					c, a := newCircle(t)
-					va, vb := vaultOf(t, a), vaultOf(t, c.admit(a, 2, false))
-					if err := errors.Join(vb.tellKey(ctx), va.Put(ctx, "x", []byte("old")), va.Put(ctx, "y", []byte("old"))); err != nil {
+					c, a := newFakeCircle(t)
+					va, vb := newTestVault(t, a), newTestVault(t, c.admitBox(a, 2, false))
+					if err := errors.Join(vb.publishKey(ctx), va.Put(ctx, "x", []byte("old")), va.Put(ctx, "y", []byte("old"))); err != nil {
 						t.Fatal(err)
 					}
-					va.cfg.Node = &crossed{a, step, func() error { return tc.second(ctx, vb, want) }}
+					va.cfg.Node = &interruptedNode{a, step, func() error { return tc.second(ctx, vb, want) }}
 					t.Log(tc.first(ctx, va, want))
 					go vb.Run(ctx)
 					time.Sleep(5 * time.Second)
@@ -67,8 +67,8 @@ func TestOneSecretIsLeftWhateverCrossesItsChange(t *testing.T) {
 							}
 						}
 					}
-					a.Directory(func(v circlestate.View) error {
-						if left := v.SealedNames(ringBelow); len(left) != 1 || step > 0 && slices.Contains(left, ringName(1)) {
+					a.ViewCircleState(func(v circlestate.View) error {
+						if left := v.SealedNames(ringNamePrefix); len(left) != 1 || step > 0 && slices.Contains(left, ringName(1)) {
 							t.Errorf("secrets: %v", left)
 						}
 						return nil

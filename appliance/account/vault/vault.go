@@ -32,20 +32,20 @@ import (
 // must be in reach once.
 var ErrLocked = errors.New("vault: this box has not been given the circle's secret yet")
 
-// ErrRefused says that the circle did not take a value; the text has the code.
-var ErrRefused = errors.New("vault: the circle refused")
+// ErrRejected says that the circle did not take a value; the text has the code.
+var ErrRejected = errors.New("vault: the circle refused")
 
-// errChanged says that another box was faster.
-var errChanged = fmt.Errorf("%w: %s", ErrRefused, circlestate.Changed)
+// errConflict says that another box was faster.
+var errConflict = fmt.Errorf("%w: %s", ErrRejected, circlestate.VersionConflict)
 
-// MaxValue is the size of the largest value, in bytes.
-const MaxValue = circlestate.MaxSealedValue - 128
+// MaxValueSize is the size of the largest value, in bytes.
+const MaxValueSize = circlestate.MaxSealedValueSize - 128
 
 // Node is what the vault needs of the box's node; *raftnode.Node is one.
 type Node interface {
-	Directory(fn func(circlestate.View) error) error
-	Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
-	News() <-chan struct{}
+	ViewCircleState(fn func(circlestate.View) error) error
+	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
+	CircleChanged() <-chan struct{}
 }
 
 var _ Node = (*raftnode.Node)(nil)
@@ -59,18 +59,18 @@ type Config struct {
 
 // Vault reads and writes the secrets. It is safe for concurrent use.
 type Vault struct {
-	cfg  Config
-	keys *keys
+	cfg     Config
+	keyPair *boxKeyPair
 
-	mu   sync.Mutex // guards last
-	last opened
+	mu            sync.Mutex // guards last
+	lastUnwrapped unwrappedSecret
 }
 
-// opened is a ring that was opened: unwrapping costs a thousand times what the rest does.
-type opened struct {
-	ring   uint64
-	wrap   string
-	secret [32]byte
+// unwrappedSecret is a ring that was opened: unwrapping costs a thousand times what the rest does.
+type unwrappedSecret struct {
+	ringNumber uint64
+	wrapped    string
+	secret     [32]byte
 }
 
 // New returns a Vault. It takes part in handing on the secret only while Run does.
@@ -81,46 +81,46 @@ func New(cfg Config) (*Vault, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	k, err := newKeys(cfg.Key)
-	return &Vault{cfg: cfg, keys: k}, err
+	k, err := deriveBoxKeyPair(cfg.Key)
+	return &Vault{cfg: cfg, keyPair: k}, err
 }
 
-// box is what is stored for a value.
-type box struct {
-	Ring  uint64 `cbor:"1,keyasint"`
-	Nonce []byte `cbor:"2,keyasint"`
-	Text  []byte `cbor:"3,keyasint"`
+// encryptedValue is what is stored for a value.
+type encryptedValue struct {
+	RingNumber uint64 `cbor:"1,keyasint"`
+	Nonce      []byte `cbor:"2,keyasint"`
+	Ciphertext []byte `cbor:"3,keyasint"`
 }
 
-const valuesBelow = "value/"
+const valueNamePrefix = "value/"
 
-// Of returns the name for a value that is one person's, and goes with their account.
-func Of(account ident.AccountID, name string) string {
-	return strings.TrimPrefix(circlestate.SealedOf(account), valuesBelow) + "/" + name
+// AccountValueName returns the name for a value that is one person's, and goes with their account.
+func AccountValueName(account ident.AccountID, name string) string {
+	return strings.TrimPrefix(circlestate.AccountSealedPrefix(account), valueNamePrefix) + "/" + name
 }
 
 // Get returns a value: fs.ErrNotExist when there is none, ErrLocked when this box
 // cannot open it yet.
 func (v *Vault) Get(name string) ([]byte, error) {
-	value, err := v.get(name)
+	value, err := v.getOnce(name)
 	if errors.Is(err, fs.ErrNotExist) { // its ring may have been dropped between the two looks
-		return v.get(name)
+		return v.getOnce(name)
 	}
 	return value, err
 }
 
-func (v *Vault) get(name string) ([]byte, error) {
-	s, err := v.sealed(valuesBelow + name)
+func (v *Vault) getOnce(name string) ([]byte, error) {
+	s, err := v.readRecord(valueNamePrefix + name)
 	if err != nil {
 		return nil, err
 	}
-	return v.open(name, s.Value)
+	return v.decrypt(name, s.Value)
 }
 
-func (v *Vault) sealed(name string) (s circlestate.Sealed, err error) {
-	err = v.cfg.Node.Directory(func(view circlestate.View) error {
+func (v *Vault) readRecord(name string) (s circlestate.SealedValue, err error) {
+	err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
 		var ok bool
-		if s, ok = view.Sealed(name); !ok {
+		if s, ok = view.SealedValue(name); !ok {
 			return fs.ErrNotExist
 		}
 		return nil
@@ -131,12 +131,12 @@ func (v *Vault) sealed(name string) (s circlestate.Sealed, err error) {
 	return s, err
 }
 
-func (v *Vault) open(name string, raw []byte) ([]byte, error) {
-	var b box
+func (v *Vault) decrypt(name string, raw []byte) ([]byte, error) {
+	var b encryptedValue
 	if err := wire.Unmarshal(raw, &b); err != nil {
 		return nil, fmt.Errorf("vault: %s: %w", name, err)
 	}
-	secret, err := v.secret(b.Ring)
+	secret, err := v.ringSecret(b.RingNumber)
 	if err != nil {
 		return nil, err
 	}
@@ -144,45 +144,45 @@ func (v *Vault) open(name string, raw []byte) ([]byte, error) {
 	if err != nil || len(b.Nonce) != aead.NonceSize() {
 		return nil, fmt.Errorf("vault: %s: damaged", name)
 	}
-	plain, err := aead.Open(nil, b.Nonce, b.Text, []byte(name))
+	plaintext, err := aead.Open(nil, b.Nonce, b.Ciphertext, []byte(name))
 	if err != nil {
 		return nil, fmt.Errorf("vault: %s: %w", name, err)
 	}
-	return plain, nil
+	return plaintext, nil
 }
 
 // Put stores a value for all boxes.
 func (v *Vault) Put(ctx context.Context, name string, value []byte) error {
-	if len(value) > MaxValue {
+	if len(value) > MaxValueSize {
 		return fmt.Errorf("vault: %s: %d bytes: %w", name, len(value), wire.ErrTooLarge)
 	}
-	return untilUnchanged(ctx, func() error { return v.putNewest(ctx, name, value) })
+	return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, value) })
 }
 
-// putNewest seals a value with the newest ring; errChanged when that is another one afterwards.
-func (v *Vault) putNewest(ctx context.Context, name string, value []byte) error {
-	old, err := v.sealed(valuesBelow + name) // before the ring: a newer one changes the value, too
+// putWithNewestRing seals a value with the newest ring; errConflict when that is another one afterwards.
+func (v *Vault) putWithNewestRing(ctx context.Context, name string, value []byte) error {
+	old, err := v.readRecord(valueNamePrefix + name) // before the ring: a newer one changes the value, too
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	ring, secret, err := v.newest(ctx)
+	ringNumber, secret, err := v.ensureNewestSecret(ctx)
 	if err != nil {
 		return err
 	}
-	if err := v.put(ctx, name, value, ring, secret, old.Version); err != nil {
+	if err := v.putIfVersion(ctx, name, value, ringNumber, secret, old.Version); err != nil {
 		return err
 	}
-	s, err := v.read()
-	if err == nil && s.newest != ring {
-		return errChanged
+	s, err := v.readRingState()
+	if err == nil && s.newestNumber != ringNumber {
+		return errConflict
 	}
 	return err
 }
 
-// untilUnchanged tries again while other boxes are faster, and gives this one time to hear of them.
-func untilUnchanged(ctx context.Context, try func() error) error {
+// retryOnConflict tries again while other boxes are faster, and gives this one time to hear of them.
+func retryOnConflict(ctx context.Context, attempt func() error) error {
 	for wait := 10 * time.Millisecond; ; wait *= 2 {
-		if err := try(); !errors.Is(err, errChanged) || wait > 10*time.Second {
+		if err := attempt(); !errors.Is(err, errConflict) || wait > 10*time.Second {
 			return err
 		}
 		select {
@@ -193,28 +193,28 @@ func untilUnchanged(ctx context.Context, try func() error) error {
 	}
 }
 
-// put takes the place of one version of a value; zero: of none.
-func (v *Vault) put(ctx context.Context, name string, value []byte, ring uint64, secret [32]byte, version uint64) error {
+// putIfVersion takes the place of one version of a value; zero: of none.
+func (v *Vault) putIfVersion(ctx context.Context, name string, value []byte, ringNumber uint64, secret [32]byte, version uint64) error {
 	aead, err := chacha20poly1305.NewX(secret[:])
 	if err != nil {
 		return fmt.Errorf("vault: %w", err)
 	}
-	b := box{Ring: ring, Nonce: make([]byte, aead.NonceSize())}
+	b := encryptedValue{RingNumber: ringNumber, Nonce: make([]byte, aead.NonceSize())}
 	rand.Read(b.Nonce) // never fails (crypto/rand, Go 1.24)
-	b.Text = aead.Seal(nil, b.Nonce, value, []byte(name))
-	return v.command(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: valuesBelow + name, Value: wire.MustMarshal(b), Only: true, If: version}})
+	b.Ciphertext = aead.Seal(nil, b.Nonce, value, []byte(name))
+	return v.propose(ctx, circlestate.Command{PutSealed: &circlestate.PutSealed{Name: valueNamePrefix + name, Value: wire.MustMarshal(b), Conditional: true, IfVersion: version}})
 }
 
 // Delete removes a value and all below it; it is no error when there is none.
 func (v *Vault) Delete(ctx context.Context, name string) error {
-	return v.command(ctx, circlestate.Command{DropSealed: &circlestate.DropSealed{Name: valuesBelow + name}})
+	return v.propose(ctx, circlestate.Command{DropSealed: &circlestate.DropSealed{Name: valueNamePrefix + name}})
 }
 
 // Names returns the names below one, of all values for "".
-func (v *Vault) Names(below string) (names []string, err error) {
-	err = v.cfg.Node.Directory(func(view circlestate.View) error {
-		for _, n := range view.SealedNames(strings.TrimSuffix(valuesBelow+below, "/")) {
-			names = append(names, strings.TrimPrefix(n, valuesBelow))
+func (v *Vault) Names(parent string) (names []string, err error) {
+	err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
+		for _, n := range view.SealedNames(strings.TrimSuffix(valueNamePrefix+parent, "/")) {
+			names = append(names, strings.TrimPrefix(n, valueNamePrefix))
 		}
 		return nil
 	})
@@ -227,20 +227,20 @@ func (v *Vault) Names(below string) (names []string, err error) {
 // Stat returns when a value was put and about how large it is, fs.ErrNotExist when
 // there is none.
 func (v *Vault) Stat(name string) (at time.Time, size int64, err error) {
-	s, err := v.sealed(valuesBelow + name)
+	s, err := v.readRecord(valueNamePrefix + name)
 	return time.UnixMilli(s.Time), int64(len(s.Value)), err
 }
 
-// News is closed when something in the circle changes.
-func (v *Vault) News() <-chan struct{} { return v.cfg.Node.News() }
+// CircleChanged is closed when something in the circle changes.
+func (v *Vault) CircleChanged() <-chan struct{} { return v.cfg.Node.CircleChanged() }
 
-func (v *Vault) command(ctx context.Context, c circlestate.Command) error {
-	out, err := v.cfg.Node.Command(ctx, c)
-	if err == nil && out.Code == circlestate.Changed {
-		return errChanged
+func (v *Vault) propose(ctx context.Context, c circlestate.Command) error {
+	out, err := v.cfg.Node.ProposeCommand(ctx, c)
+	if err == nil && out.Code == circlestate.VersionConflict {
+		return errConflict
 	}
 	if err == nil && out.Code != circlestate.Done {
-		err = fmt.Errorf("%w: %s", ErrRefused, out.Code)
+		err = fmt.Errorf("%w: %s", ErrRejected, out.Code)
 	}
 	return err
 }

@@ -10,126 +10,126 @@ import (
 	"redhen/provision/statedir"
 )
 
-// Company says who is with a box.
-type Company string
+// PeerSituation says who is with a box.
+type PeerSituation string
 
 // The companies, as the table calls them.
 const (
-	Alone Company = "alone"
-	Away  Company = "friends away"
-	There Company = "friends there"
+	NoPeers      PeerSituation = "alone"
+	PeersOffline PeerSituation = "friends away"
+	PeersOnline  PeerSituation = "friends there"
 )
 
-// Companies returns all companies, in the order of the table.
-func Companies() []Company { return []Company{Alone, Away, There} }
+// AllPeerSituations returns all companies, in the order of the table.
+func AllPeerSituations() []PeerSituation { return []PeerSituation{NoPeers, PeersOffline, PeersOnline} }
 
-// Usual is what a box in that company says without any harm, or while it catches up.
-func (c Company) Usual() []status.Code {
-	always := []status.Code{status.CodeClockUnset, status.CodeUnchecked, status.CodeOutside, status.CodeGrowing, status.CodeFresh}
-	return append(always, map[Company][]status.Code{
-		Alone: {status.CodeOneHouse, status.CodeFewHouses},
-		Away:  {status.CodeAlone, status.CodeApart, status.CodeHouseAway, status.CodeWaiting, status.CodeUnheard},
+// BaselineFaults is what a box in that company says without any harm, or while it catches up.
+func (c PeerSituation) BaselineFaults() []status.FaultCode {
+	always := []status.FaultCode{status.CodeClockUnset, status.CodeScrubOverdue, status.CodeNotInternetReachable, status.CodeReplicasSyncing, status.CodeReplicasNotVoting}
+	return append(always, map[PeerSituation][]status.FaultCode{
+		NoPeers:      {status.CodeSingleHouse, status.CodeTooFewHouses},
+		PeersOffline: {status.CodeIsolated, status.CodePartitioned, status.CodeHouseOffline, status.CodeWritesUnreplicated, status.CodeReplicationUnknown},
 	}[c]...)
 }
 
-// Works is what people can do at a box.
-type Works string
+// Availability is what people can do at a box.
+type Availability string
 
 // What may work, as the table calls it.
 const (
-	All     Works = "all"     // log in, read every file, write
-	Some    Works = "some"    // log in and write; not every file can be read
-	Reading Works = "reading" // log in and read files
-	Nothing Works = "nothing"
-	NoFile  Works = "–" // such a box has no such file
+	FullyAvailable      Availability = "all"     // log in, read every file, write
+	SomeFilesUnreadable Availability = "some"    // log in and write; not every file can be read
+	ReadOnly            Availability = "reading" // log in and read files
+	Unavailable         Availability = "nothing"
+	NotApplicable       Availability = "–" // such a box has no such file
 )
 
 // Allows reports whether the table's words, which may have an "or", cover what was seen.
-func (w Works) Allows(seen Works) bool {
-	return slices.Contains(strings.Split(string(w), " or "), string(seen))
+func (w Availability) Allows(observed Availability) bool {
+	return slices.Contains(strings.Split(string(w), " or "), string(observed))
 }
 
-// Cell is what the table promises of one box.
-type Cell struct {
-	Works Works
-	Must  []status.Code // be said
-	May   []status.Code // be said, too
+// Expectation is what the table promises of one box.
+type Expectation struct {
+	Availability   Availability
+	RequiredFaults []status.FaultCode // be said
+	OptionalFaults []status.FaultCode // be said, too
 }
 
-// Subject is kinds of files that are harmed together.
-type Subject struct {
+// FileGroup is kinds of files that are harmed together.
+type FileGroup struct {
 	Name  string
 	Kinds []string // none: the whole card
 }
 
 // Row is a row of the table.
 type Row struct {
-	Subjects []Subject
-	Harms    []Harm
-	Cells    map[Company]Cell
-	Loses    bool // what no other house had
-	Keeper   bool // has to act: friends do not heal it
+	FileGroups   []FileGroup
+	Damages      []Damage
+	Expectations map[PeerSituation]Expectation
+	LosesData    bool // what no other house had
+	NeedsKeeper  bool // has to act: friends do not heal it
 }
 
-// Together is all subjects of the row at once.
-func (r Row) Together() Subject {
-	all := Subject{Name: r.Subjects[0].Name}
-	for _, s := range r.Subjects {
+// CombinedFileGroup is all subjects of the row at once.
+func (r Row) CombinedFileGroup() FileGroup {
+	all := FileGroup{Name: r.FileGroups[0].Name}
+	for _, s := range r.FileGroups {
 		all.Kinds = append(all.Kinds, s.Kinds...)
 	}
 	return all
 }
 
-const head = "| files | harm | alone | friends away | friends there | what heals |\n|---|---|---|---|---|---|\n"
+const tableHeader = "| files | harm | alone | friends away | friends there | what heals |\n|---|---|---|---|---|---|\n"
 
-// Table reads the rows from the text of raftnode/DESIGN.md. It is an error unless exactly one
+// ParseDamageTable reads the rows from the text of raftnode/DESIGN.md. It is an error unless exactly one
 // tells of each harm to each kind of file.
-func Table(design string) (rows []Row, err error) {
-	_, text, _ := strings.Cut(design, head)
+func ParseDamageTable(design string) (rows []Row, err error) {
+	_, text, _ := strings.Cut(design, tableHeader)
 	text, _, _ = strings.Cut(text, "\n\n")
 	var last Row
 	for line := range strings.Lines(text) {
-		if last, err = readRow(line, last); err != nil {
+		if last, err = parseRow(line, last); err != nil {
 			return nil, fmt.Errorf("row %q: %w", line, err)
 		}
 		rows = append(rows, last)
 	}
-	return rows, complete(rows)
+	return rows, checkCoverage(rows)
 }
 
-// readRow reads a row; one that names no files is about those above it.
-func readRow(line string, above Row) (r Row, err error) {
+// parseRow reads a row; one that names no files is about those above it.
+func parseRow(line string, above Row) (r Row, err error) {
 	cols := strings.Split(line, "|")
 	if len(cols) != 8 {
 		return r, errors.New("want six columns")
 	}
-	r = Row{Cells: map[Company]Cell{}, Loses: strings.Contains(cols[6], "**lost**"), Keeper: strings.Contains(cols[6], "**keeper**")}
-	for _, name := range items(cols[1]) {
-		s, err := readSubject(name)
+	r = Row{Expectations: map[PeerSituation]Expectation{}, LosesData: strings.Contains(cols[6], "**lost**"), NeedsKeeper: strings.Contains(cols[6], "**keeper**")}
+	for _, name := range splitCell(cols[1]) {
+		s, err := parseFileGroup(name)
 		if err != nil {
 			return r, err
 		}
-		r.Subjects = append(r.Subjects, s)
+		r.FileGroups = append(r.FileGroups, s)
 	}
-	if r.Subjects == nil {
-		r.Subjects = above.Subjects
+	if r.FileGroups == nil {
+		r.FileGroups = above.FileGroups
 	}
-	named := items(cols[2])
-	r.Harms = slices.DeleteFunc(Harms(), func(h Harm) bool { return !slices.Contains(named, string(h)) && !slices.Contains(named, "any") })
-	if len(r.Subjects) == 0 || len(r.Harms) < max(1, len(named)) {
+	named := splitCell(cols[2])
+	r.Damages = slices.DeleteFunc(AllDamages(), func(h Damage) bool { return !slices.Contains(named, string(h)) && !slices.Contains(named, "any") })
+	if len(r.FileGroups) == 0 || len(r.Damages) < max(1, len(named)) {
 		return r, errors.New("want files and harms")
 	}
-	var cell Cell
-	for i, company := range Companies() {
-		if words := items(cols[3+i]); len(words) > 0 { // else as on its left
-			cell = readCell(words)
+	var cell Expectation
+	for i, situation := range AllPeerSituations() {
+		if words := splitCell(cols[3+i]); len(words) > 0 { // else as on its left
+			cell = parseExpectation(words)
 		}
-		r.Cells[company] = cell
+		r.Expectations[situation] = cell
 	}
 	return r, nil
 }
 
-func items(column string) (list []string) {
+func splitCell(column string) (list []string) {
 	for item := range strings.SplitSeq(strings.NewReplacer("`", "", "←", "").Replace(column), ",") {
 		if item = strings.TrimSpace(item); item != "" {
 			list = append(list, item)
@@ -138,12 +138,12 @@ func items(column string) (list []string) {
 	return list
 }
 
-func readSubject(name string) (Subject, error) {
-	s := Subject{Name: name}
+func parseFileGroup(name string) (FileGroup, error) {
+	s := FileGroup{Name: name}
 	for part := range strings.SplitSeq(name, " + ") {
 		before := len(s.Kinds)
 		for _, k := range statedir.Kinds() {
-			if k.Name == part || part == "all notes" && k.Note != statedir.NoNote {
+			if k.Name == part || part == "all notes" && k.Backup != statedir.NoBackup {
 				s.Kinds = append(s.Kinds, k.Name)
 			}
 		}
@@ -154,57 +154,57 @@ func readSubject(name string) (Subject, error) {
 	return s, nil
 }
 
-func readCell(words []string) Cell {
-	c := Cell{Works: Works(words[0])}
+func parseExpectation(words []string) Expectation {
+	c := Expectation{Availability: Availability(words[0])}
 	for _, w := range words[1:] {
-		if code, may := strings.CutSuffix(w, "?"); may {
-			c.May = append(c.May, status.Code(code))
+		if code, optional := strings.CutSuffix(w, "?"); optional {
+			c.OptionalFaults = append(c.OptionalFaults, status.FaultCode(code))
 		} else {
-			c.Must = append(c.Must, status.Code(code))
+			c.RequiredFaults = append(c.RequiredFaults, status.FaultCode(code))
 		}
 	}
 	return c
 }
 
-func complete(rows []Row) (err error) {
-	told := map[string][]Harm{}
+func checkCoverage(rows []Row) (err error) {
+	covered := map[string][]Damage{}
 	for _, r := range rows {
-		for _, s := range r.Subjects {
-			told[s.Name] = append(told[s.Name], r.Harms...)
+		for _, s := range r.FileGroups {
+			covered[s.Name] = append(covered[s.Name], r.Damages...)
 		}
 	}
 	for _, k := range statedir.Kinds() {
-		if !slices.Equal(slices.Sorted(slices.Values(told[k.Name])), slices.Sorted(slices.Values(Harms()))) {
-			err = errors.Join(err, fmt.Errorf("the table of damage tells of %q: %v; want each harm once", k.Name, told[k.Name]))
+		if !slices.Equal(slices.Sorted(slices.Values(covered[k.Name])), slices.Sorted(slices.Values(AllDamages()))) {
+			err = errors.Join(err, fmt.Errorf("the table of damage tells of %q: %v; want each harm once", k.Name, covered[k.Name]))
 		}
 	}
 	return err
 }
 
-// Says returns an error unless the faults are those of the cell. The usual ones need not stand in it.
-func (c Cell) Says(faults []status.Fault, usual ...status.Code) error {
-	var said []status.Code
+// CheckFaults returns an error unless the faults are those of the cell. The usual ones need not stand in it.
+func (c Expectation) CheckFaults(faults []status.Fault, baseline ...status.FaultCode) error {
+	var reported []status.FaultCode
 	for _, f := range faults {
-		if !slices.Contains(usual, f.Code) && !slices.Contains(c.May, f.Code) {
-			said = append(said, f.Code)
+		if !slices.Contains(baseline, f.Code) && !slices.Contains(c.OptionalFaults, f.Code) {
+			reported = append(reported, f.Code)
 		}
 	}
-	slices.Sort(said)
-	if said = slices.Compact(said); !slices.Equal(said, slices.Sorted(slices.Values(c.Must))) {
-		return fmt.Errorf("said: %v; the table has %v", said, c.Must)
+	slices.Sort(reported)
+	if reported = slices.Compact(reported); !slices.Equal(reported, slices.Sorted(slices.Values(c.RequiredFaults))) {
+		return fmt.Errorf("said: %v; the table has %v", reported, c.RequiredFaults)
 	}
 	return nil
 }
 
-// Seen names what works at a box that gave so many of some files, and took a write or not.
-func Seen(read, files int, wrote bool) Works {
+// ObservedAvailability names what works at a box that gave so many of some files, and took a write or not.
+func ObservedAvailability(read, files int, wrote bool) Availability {
 	switch {
 	case wrote && read == files:
-		return All
+		return FullyAvailable
 	case wrote:
-		return Some
+		return SomeFilesUnreadable
 	case read > 0:
-		return Reading
+		return ReadOnly
 	}
-	return Nothing
+	return Unavailable
 }

@@ -8,7 +8,7 @@ import (
 	"redhen/appliance/appliancetest/corrupt"
 )
 
-func design(t testing.TB) string {
+func readDesignDoc(t testing.TB) string {
 	b, err := os.ReadFile("../../../raftnode/DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
@@ -16,21 +16,21 @@ func design(t testing.TB) string {
 	return string(b)
 }
 
-func TestEveryKindOfFileHasItsRows(t *testing.T) {
-	if _, err := corrupt.Table(design(t)); err != nil {
+func TestDamageTable_CoversEveryFileKind(t *testing.T) {
+	if _, err := corrupt.ParseDamageTable(readDesignDoc(t)); err != nil {
 		t.Error(err)
 	}
-	if _, err := corrupt.Table(strings.ReplaceAll(design(t), "tickets, ", "")); err == nil {
+	if _, err := corrupt.ParseDamageTable(strings.ReplaceAll(readDesignDoc(t), "tickets, ", "")); err == nil {
 		t.Error("a table without the tickets passes")
 	}
 }
 
 func FuzzTable(f *testing.F) {
-	f.Add(design(f))
+	f.Add(readDesignDoc(f))
 	f.Fuzz(func(t *testing.T, text string) {
-		rows, _ := corrupt.Table(text)
+		rows, _ := corrupt.ParseDamageTable(text)
 		for _, r := range rows {
-			if len(r.Subjects) == 0 || len(r.Harms) == 0 {
+			if len(r.FileGroups) == 0 || len(r.Damages) == 0 {
 				t.Errorf("a row that tries nothing: %+v", r)
 			}
 		}

@@ -23,68 +23,70 @@ import (
 // What the box does that made the invite.
 
 const (
-	forgetAfter = 30 * time.Second // a suitor that asks no more
-	maxSuitors  = 16
+	applicantTTL  = 30 * time.Second // a suitor that asks no more
+	maxApplicants = 16
 )
 
-// Suitor is a circle that waits for a keeper's yes.
-type Suitor struct {
-	pair.Caller
-	Circle string // its name
-	Who    string // asks
+// Applicant is a circle that waits for a keeper's yes.
+type Applicant struct {
+	pair.AuthenticatedBox
+	CircleName string // its name
+	Proposer   string // asks
 	// Keepers and People are what friends call them; the keepers are among the people.
-	Keepers, People []string
-	Outlook         circlestate.Outlook
+	Keepers, Users []string
+	Preview        circlestate.MergePreview
 
-	seen     time.Time
+	lastSeen time.Time
 	rejected bool
 }
 
-// Suitors returns the circles that wait, by their names.
-func (r *Registry) Suitors() (list []Suitor) {
+// Applicants returns the circles that wait, by their names.
+func (r *Coordinator) Applicants() (list []Applicant) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, s := range r.suitors {
-		if !s.rejected && time.Since(s.seen) < forgetAfter {
+	for _, s := range r.applicants {
+		if !s.rejected && time.Since(s.lastSeen) < applicantTTL {
 			list = append(list, s)
 		}
 	}
-	slices.SortFunc(list, func(a, b Suitor) int { return cmp.Or(cmp.Compare(a.Circle, b.Circle), cmp.Compare(a.Box, b.Box)) })
+	slices.SortFunc(list, func(a, b Applicant) int {
+		return cmp.Or(cmp.Compare(a.CircleName, b.CircleName), cmp.Compare(a.Box, b.Box))
+	})
 	return list
 }
 
-// Answer is a keeper's yes or no to the circle for which a box asks. After a no the invite stays open, for the
+// DecideApplicant is a keeper's yes or no to the circle for which a box asks. After a no the invite stays open, for the
 // right one. pair.ErrNotPending: no such box waits.
-func (r *Registry) Answer(box ident.BoxID, yes bool) error {
+func (r *Coordinator) DecideApplicant(box ident.BoxID, approve bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s, ok := r.suitors[box]
+	s, ok := r.applicants[box]
 	if !ok || s.rejected {
 		return pair.ErrNotPending
 	}
-	if !yes {
+	if !approve {
 		s.rejected = true
-		r.suitors[box] = s
+		r.applicants[box] = s
 		return nil
 	}
-	if err := r.cfg.Circle.Desk().Promise(s.Caller); err != nil {
+	if err := r.cfg.Circle.Inviter().ReserveTicket(s.AuthenticatedBox); err != nil {
 		return err
 	}
-	delete(r.suitors, box)
+	delete(r.applicants, box)
 	r.log.Info("circle may come", "box", box.Short())
 	return nil
 }
 
-func (r *Registry) serveAsk(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-	c, err := r.cfg.Circle.Desk().Hear(from, s)
-	var q ask
+func (r *Coordinator) serveMergeRequest(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+	c, err := r.cfg.Circle.Inviter().AcceptTicketStream(from, s)
+	var q mergeRequest
 	if err == nil {
-		s.SetDeadline(time.Now().Add(askFor))
-		err = wire.Read(s, wire.MaxFrame, &q)
+		s.SetDeadline(time.Now().Add(requestTimeout))
+		err = wire.Read(s, wire.MaxFrameSize, &q)
 	}
-	var a answer
+	var a mergeResponse
 	if err == nil {
-		a, err = r.answer(ctx, c, q)
+		a, err = r.handleMergeRequest(ctx, c, q)
 	}
 	if err == nil {
 		err = wire.Write(s, a)
@@ -97,147 +99,147 @@ func (r *Registry) serveAsk(ctx context.Context, from ident.BoxID, s p2p.Stream)
 	s.Read(make([]byte, 1)) // until the caller has taken it
 }
 
-func (r *Registry) answer(ctx context.Context, c pair.Caller, q ask) (answer, error) {
-	d, err := circlestate.DecodeDowry(q.Dowry)
+func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.AuthenticatedBox, q mergeRequest) (mergeResponse, error) {
+	d, err := circlestate.DecodeMergeBundle(q.Bundle)
 	if err != nil {
-		return answer{}, err
+		return mergeResponse{}, err
 	}
-	if q.Step == handing && c.Promised {
-		return r.take(ctx, c, d, q)
+	if q.Step == stepTransfer && c.TicketReserved {
+		return r.acceptBundle(ctx, c, d, q)
 	}
-	a, err := r.foresee(d)
+	a, err := r.previewBundle(d)
 	switch {
-	case err != nil || a.Why != "" || q.Step == looking:
-	case q.Step != asking:
+	case err != nil || a.RefusalReason != "" || q.Step == stepPreview:
+	case q.Step != stepApply:
 		err = fmt.Errorf("step %d without a yes", q.Step)
-	case c.Promised:
-		a.Accepted, a.Ready = true, !r.cfg.Node.Apart()
-	case !r.wait(suitorOf(c, d, q.Who, a.Outlook)):
-		a = answer{Why: Rejected}
+	case c.TicketReserved:
+		a.Accepted, a.Ready = true, !r.cfg.Node.Partitioned()
+	case !r.queueApplicant(newApplicant(c, d, q.Proposer, a.Preview)):
+		a = mergeResponse{RefusalReason: ReasonRejected}
 	}
 	return a, err
 }
 
-// foresee tells what would become of a dowry.
-func (r *Registry) foresee(d circlestate.Dowry) (a answer, err error) {
-	people, err := r.people()
+// previewBundle tells what would become of a dowry.
+func (r *Coordinator) previewBundle(d circlestate.MergeBundle) (a mergeResponse, err error) {
+	limit, err := r.accountLimit()
 	if err != nil {
 		return a, err
 	}
-	err = r.look(func(v circlestate.View) error {
-		outlook, code := v.Foresee(d, r.self, people)
+	err = r.readState(func(v circlestate.View) error {
+		preview, code := v.PreviewMerge(d, r.self, limit)
 		switch code {
 		case circlestate.Done:
-			a.Outlook = outlook
-		case circlestate.TooNew:
-			a.Why, a.Behind = OldThere, behind(v, max(d.Level, 2))
+			a.Preview = preview
+		case circlestate.CircleLevelTooLow:
+			a.RefusalReason, a.OutdatedBoxes = ReasonRemoteOutdated, outdatedBoxes(v, max(d.Level, 2))
 		default:
-			a.Why = string(code)
+			a.RefusalReason = string(code)
 		}
 		return nil
 	})
 	return a, err
 }
 
-// people is how many accounts the circle may have: those that are invited count, too.
-func (r *Registry) people() (int, error) {
+// accountLimit is how many accounts the circle may have: those that are invited count, too.
+func (r *Coordinator) accountLimit() (int, error) {
 	open, err := r.cfg.Circle.Invitations()
-	return max(circle.MaxPeople-len(open), 0), err
+	return max(circle.MaxUsers-len(open), 0), err
 }
 
-func suitorOf(c pair.Caller, d circlestate.Dowry, who ident.AccountID, o circlestate.Outlook) Suitor {
-	s := Suitor{Caller: c, Circle: d.Name, Outlook: o, seen: time.Now()}
-	keeps := map[ident.AccountID]bool{}
+func newApplicant(c pair.AuthenticatedBox, d circlestate.MergeBundle, proposer ident.AccountID, o circlestate.MergePreview) Applicant {
+	s := Applicant{AuthenticatedBox: c, CircleName: d.Name, Preview: o, lastSeen: time.Now()}
+	isKeeper := map[ident.AccountID]bool{}
 	for _, b := range d.Boxes {
-		body, _ := b.Change.MarryBody() // the dowry was checked
-		keeps[body.Keeper] = true
+		body, _ := b.Change.MergeAdmitBody() // the dowry was checked
+		isKeeper[body.Keeper] = true
 	}
 	for _, a := range d.Accounts {
 		if a.Removed {
 			continue
 		}
-		s.People = append(s.People, account.FullName(a))
-		if keeps[a.ID] {
+		s.Users = append(s.Users, account.FullName(a))
+		if isKeeper[a.ID] {
 			s.Keepers = append(s.Keepers, account.FullName(a))
 		}
-		if a.ID == who {
-			s.Who = account.FullName(a)
+		if a.ID == proposer {
+			s.Proposer = account.FullName(a)
 		}
 	}
-	slices.Sort(s.People)
+	slices.Sort(s.Users)
 	slices.Sort(s.Keepers)
 	return s
 }
 
-// wait has a suitor wait for a keeper; false when one has said no.
-func (r *Registry) wait(s Suitor) bool {
+// queueApplicant has a suitor wait for a keeper; false when one has said no.
+func (r *Coordinator) queueApplicant(s Applicant) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	known, ok := r.suitors[s.Box]
-	if known.rejected && known.Ticket == s.Ticket {
-		delete(r.suitors, s.Box)
+	known, ok := r.applicants[s.Box]
+	if known.rejected && known.TicketID == s.TicketID {
+		delete(r.applicants, s.Box)
 		return false
 	}
-	maps.DeleteFunc(r.suitors, func(_ ident.BoxID, o Suitor) bool { return time.Since(o.seen) > askFor })
-	if ok || len(r.suitors) < maxSuitors {
-		r.suitors[s.Box] = s
+	maps.DeleteFunc(r.applicants, func(_ ident.BoxID, o Applicant) bool { return time.Since(o.lastSeen) > requestTimeout })
+	if ok || len(r.applicants) < maxApplicants {
+		r.applicants[s.Box] = s
 	}
 	return true
 }
 
-// take has the circle take a dowry. Where it cannot tell how that ended, it gives no answer, and is asked again.
-func (r *Registry) take(ctx context.Context, c pair.Caller, d circlestate.Dowry, q ask) (answer, error) {
-	r.taking.Lock()
-	defer r.taking.Unlock()
-	ctx, end := context.WithTimeout(ctx, askFor)
-	defer end()
-	code, err := r.marry(ctx, c, d)
+// acceptBundle has the circle take a dowry. Where it cannot tell how that ended, it gives no answer, and is asked again.
+func (r *Coordinator) acceptBundle(ctx context.Context, c pair.AuthenticatedBox, d circlestate.MergeBundle, q mergeRequest) (mergeResponse, error) {
+	r.commitMu.Lock()
+	defer r.commitMu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	code, err := r.commitBundle(ctx, c, d)
 	if err != nil {
-		return answer{}, err
+		return mergeResponse{}, err
 	}
 	if code != circlestate.Done {
-		return answer{Why: string(code)}, nil // the invite stays open, so that this can be heard again
+		return mergeResponse{RefusalReason: string(code)}, nil // the invite stays open, so that this can be heard again
 	}
-	if err := r.cfg.Circle.Desk().Spend(c); err != nil {
+	if err := r.cfg.Circle.Inviter().MarkTicketUsed(c); err != nil {
 		r.log.Warn("invite stays open", "err", err)
 	}
 	r.log.Info("circle has come", "box", c.Box.Short())
-	if err := r.cfg.Host.KeepRecords(q.Records, r.cfg.Circle.Roster().Active); err != nil {
+	if err := r.cfg.Host.ImportAddrRecords(q.AddressRecords, r.cfg.Circle.Roster().IsActive); err != nil {
 		r.log.Warn("addresses of the boxes that came", "err", err) // they call here
 	}
-	return answer{}, r.seal(ctx, d, q.Values)
+	return mergeResponse{}, r.storeVaultValues(ctx, d, q.VaultValues)
 }
 
-func (r *Registry) marry(ctx context.Context, c pair.Caller, d circlestate.Dowry) (circlestate.Code, error) {
-	people, err := r.people()
+func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox, d circlestate.MergeBundle) (circlestate.ResultCode, error) {
+	limit, err := r.accountLimit()
 	if err != nil {
 		return "", err
 	}
-	if m, _, _ := r.came(d.Circle, c.Box); m != nil && m.Active(c.Box) {
+	if m, _, _ := r.lookupMergedBox(d.Circle, c.Box); m != nil && m.IsActive(c.Box) {
 		return circlestate.Done, nil
 	}
-	parts, marry, drop := d.Commands(r.cfg.Key, c.Ticket, people)
+	parts, merge, drop := d.Commands(r.cfg.Key, c.TicketID, limit)
 	for _, part := range parts { // one that is refused is missing, which the Marry says for good
-		if _, err := r.cfg.Node.Command(ctx, part); err != nil {
+		if _, err := r.cfg.Node.ProposeCommand(ctx, part); err != nil {
 			return "", err
 		}
 	}
-	out, err := r.cfg.Node.Command(ctx, marry)
+	out, err := r.cfg.Node.ProposeCommand(ctx, merge)
 	if err == nil {
-		_, err = r.cfg.Node.Command(ctx, drop) // after a refusal, or a second try
+		_, err = r.cfg.Node.ProposeCommand(ctx, drop) // after a refusal, or a second try
 	}
 	return out.Code, err
 }
 
-// seal keeps the values of the people who came, unless they have their own here.
-func (r *Registry) seal(ctx context.Context, d circlestate.Dowry, values map[string][]byte) error {
+// storeVaultValues keeps the values of the people who came, unless they have their own here.
+func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeBundle, values map[string][]byte) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		came := slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == ownerOf(name) && !a.Removed })
-		if _, _, err := r.cfg.Vault.Stat(name); !came || !errors.Is(err, fs.ErrNotExist) {
+		merged := slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == vaultValueOwner(name) && !a.Removed })
+		if _, _, err := r.cfg.Vault.Stat(name); !merged || !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		err := r.cfg.Vault.Put(ctx, name, values[name])
-		if errors.Is(err, raftnode.ErrApart) || errors.Is(err, raftnode.ErrLate) || ctx.Err() != nil {
+		if errors.Is(err, raftnode.ErrPartitioned) || errors.Is(err, raftnode.ErrCommitTimeout) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err()) // they are handed over again
 		}
 		if err != nil {

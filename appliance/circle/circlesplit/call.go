@@ -12,45 +12,45 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// protocol is between boxes that were in one circle. It is all that two sides still say to each other.
-const protocol = "/redhen/parting/1"
+// splitProtocol is between boxes that were in one circle. It is all that two sides still say to each other.
+const splitProtocol = "/redhen/parting/1"
 
 const (
-	maxCall  = 16 << 10 // bytes
-	maxReply = 16 << 10
-	callFor  = 15 * time.Second
+	maxRequestSize  = 16 << 10 // bytes
+	maxResponseSize = 16 << 10
+	requestTimeout  = 15 * time.Second
 )
 
-// call asks a box that went with this one what has become of it; with Choice it tells the other side of one.
-type call struct {
+// splitRequest asks a box that went with this one what has become of it; with Choice it tells the other side of one.
+type splitRequest struct {
 	Circle ident.CircleID `cbor:"1,keyasint"` // the asker's
-	Choice *choice        `cbor:"2,keyasint,omitempty"`
+	Choice *sideChoice    `cbor:"2,keyasint,omitempty"`
 }
 
-// reply answers it.
-type reply struct {
+// splitResponse answers it.
+type splitResponse struct {
 	// The box has a circle of its own, of a name, in which the asker has a number and these are the members.
-	Name    string          `cbor:"1,keyasint,omitempty"`
-	Replica ident.ReplicaID `cbor:"2,keyasint,omitempty"`
-	Boxes   []ident.BoxID   `cbor:"3,keyasint,omitempty"`
+	CircleName string          `cbor:"1,keyasint,omitempty"`
+	Replica    ident.ReplicaID `cbor:"2,keyasint,omitempty"`
+	Boxes      []ident.BoxID   `cbor:"3,keyasint,omitempty"`
 
-	Without   bool `cbor:"4,keyasint,omitempty"` // it has one without the asker
-	Beginning bool `cbor:"5,keyasint,omitempty"` // it is about to begin one
-	Took      bool `cbor:"6,keyasint,omitempty"` // its circle has the choice, or a later one
+	RequesterExcluded bool `cbor:"4,keyasint,omitempty"` // it has one without the asker
+	CreatingCircle    bool `cbor:"5,keyasint,omitempty"` // it is about to begin one
+	ChoiceRecorded    bool `cbor:"6,keyasint,omitempty"` // its circle has the choice, or a later one
 }
 
-func (r reply) begunAt(b Place) *Begun {
-	return &Begun{Name: r.Name, At: b, replica: r.Replica, boxes: r.Boxes}
+func (r splitResponse) successorAt(b BoxInfo) *SuccessorCircle {
+	return &SuccessorCircle{Name: r.CircleName, ReportedBy: b, replica: r.Replica, boxes: r.Boxes}
 }
 
-func (p *Partings) ask(ctx context.Context, box ident.BoxID, c call) (r reply, err error) {
-	ctx, end := context.WithTimeout(ctx, callFor)
-	defer end()
-	c.Circle = p.cfg.Circle.Newest().Circle()
-	if err := p.cfg.Host.Visit(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // who went along is called like a member
+func (p *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitRequest) (r splitResponse, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	c.Circle = p.cfg.Circle.LatestRoster().Circle()
+	if err := p.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // who went along is called like a member
 		return r, err
 	}
-	s, err := p.cfg.Host.Open(ctx, box, protocol)
+	s, err := p.cfg.Host.Open(ctx, box, splitProtocol)
 	if err != nil {
 		return r, err
 	}
@@ -60,31 +60,31 @@ func (p *Partings) ask(ctx context.Context, box ident.BoxID, c call) (r reply, e
 		err = s.CloseWrite()
 	}
 	if err == nil {
-		err = wire.Read(s, maxReply, &r)
+		err = wire.Read(s, maxResponseSize, &r)
 	}
 	if err != nil {
-		return reply{}, err
+		return splitResponse{}, err
 	}
-	if r.Replica != 0 && (roster.CheckName(r.Name) != nil || len(r.Boxes) > roster.MaxBoxes) {
-		return reply{}, errors.New("no possible circle")
+	if r.Replica != 0 && (roster.ValidateName(r.CircleName) != nil || len(r.Boxes) > roster.MaxBoxes) {
+		return splitResponse{}, errors.New("no possible circle")
 	}
 	return r, nil
 }
 
-func (p *Partings) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-	var c call
-	var r reply
-	err := s.SetDeadline(time.Now().Add(callFor))
+func (p *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+	var c splitRequest
+	var r splitResponse
+	err := s.SetDeadline(time.Now().Add(requestTimeout))
 	if err == nil {
-		err = wire.Read(s, maxCall, &c)
+		err = wire.Read(s, maxRequestSize, &c)
 	}
 	switch {
 	case err != nil:
 	case c.Choice != nil:
-		err = p.hear(ctx, from, *c.Choice)
-		r.Took = err == nil
+		err = p.receiveChoice(ctx, from, *c.Choice)
+		r.ChoiceRecorded = err == nil
 	default:
-		r, err = p.answer(from, c.Circle)
+		r, err = p.successorStatus(from, c.Circle)
 	}
 	if err == nil {
 		err = wire.Write(s, r)
@@ -95,21 +95,21 @@ func (p *Partings) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	}
 }
 
-// answer tells a box of the circle that was left whether this one has begun another.
-func (p *Partings) answer(from ident.BoxID, left ident.CircleID) (r reply, err error) {
+// successorStatus tells a box of the circle that was left whether this one has begun another.
+func (p *Manager) successorStatus(from ident.BoxID, oldCircle ident.CircleID) (r splitResponse, err error) {
 	p.mu.Lock()
-	r.Beginning = p.beginning // before the directory is read: a beginning shows in one of them
+	r.CreatingCircle = p.creatingCircle // before the directory is read: a beginning shows in one of them
 	p.mu.Unlock()
-	err = p.look(func(v circlestate.View) error {
+	err = p.readState(func(v circlestate.View) error {
 		mine := v.Roster()
-		if !mine.CameFrom(left) {
+		if !mine.HasFormerCircle(oldCircle) {
 			return nil
 		}
-		if r.Without = !mine.Active(from); r.Without {
+		if r.RequesterExcluded = !mine.IsActive(from); r.RequesterExcluded {
 			return nil
 		}
-		placed, _ := v.Placement(ident.CircleShard)
-		r.Name, r.Replica = mine.Name(), placed.NumberAt(from)
+		circlePlacement, _ := v.Placement(ident.CircleShard)
+		r.CircleName, r.Replica = mine.Name(), circlePlacement.ReplicaIDAt(from)
 		for _, b := range mine.Members() {
 			r.Boxes = append(r.Boxes, b.ID)
 		}

@@ -32,35 +32,37 @@ import (
 
 // Why there is no drill.
 var (
-	ErrOneHouse = errors.New("the circle has one house only")
-	ErrOwnHouse = errors.New("a house does not order its own boxes to play dead")
-	ErrNoHouse  = errors.New("no house of that name")
-	ErrNotNow   = errors.New("the circle is not whole")
-	ErrRunning  = errors.New("a drill is under way")
+	ErrOneHouse       = errors.New("the circle has one house only")
+	ErrOwnHouse       = errors.New("a house does not order its own boxes to play dead")
+	ErrNoHouse        = errors.New("no house of that name")
+	ErrCircleDegraded = errors.New("the circle is not whole")
+	ErrAlreadyRunning = errors.New("a drill is under way")
 )
 
 // RefusedError says that a box of the house does not play dead.
 type RefusedError struct {
-	Box string
-	Why refusal
+	Box    string
+	Reason refusalReason
 }
 
 // Error names the box.
-func (e *RefusedError) Error() string { return fmt.Sprintf("%s does not play dead: %s", e.Box, e.Why) }
-
-// Net is how the boxes reach each other; *p2p.Host is one.
-type Net interface {
-	Handle(protocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
-	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	PlayDead(d time.Duration)
+func (e *RefusedError) Error() string {
+	return fmt.Sprintf("%s does not play dead: %s", e.Box, e.Reason)
 }
 
-var _ Net = (*p2p.Host)(nil)
+// Network is how the boxes reach each other; *p2p.Host is one.
+type Network interface {
+	Handle(drillProtocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
+	Open(ctx context.Context, to ident.BoxID, drillProtocol string) (p2p.Stream, error)
+	SimulateOutage(d time.Duration)
+}
+
+var _ Network = (*p2p.Host)(nil)
 
 // Node is what a drill asks the box's node; *raftnode.Node is one.
 type Node interface {
-	Directory(fn func(circlestate.View) error) error
-	Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
+	ViewCircleState(fn func(circlestate.View) error) error
+	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 	Status(ctx context.Context) (raftnode.Status, error)
 }
 
@@ -70,49 +72,49 @@ var _ Node = (*raftnode.Node)(nil)
 type Config struct {
 	Box      ident.BoxID
 	Dir      string // where the last report is kept
-	Net      Net
+	Network  Network
 	Node     Node
-	Accounts *account.Accounts
-	// Space returns an account's view of its space of a name.
-	Space  func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
-	Status interface {
+	Accounts *account.Authenticator
+	// OpenSpace returns an account's view of its space of a name.
+	OpenSpace func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
+	Status    interface {
 		Report(ctx context.Context) (status.Report, error)
 	}
 	Logger *slog.Logger
 	Now    func() time.Time // nil: time.Now
 }
 
-// Drills answers orders, and gives them. It is safe for concurrent use.
-type Drills struct {
-	cfg     Config
-	running sync.Mutex // one drill of this box at a time
+// Runner answers orders, and gives them. It is safe for concurrent use.
+type Runner struct {
+	cfg   Config
+	runMu sync.Mutex // one drill of this box at a time
 
-	mu   sync.Mutex
-	dead time.Time // when this box played dead last
+	mu         sync.Mutex
+	lastOutage time.Time // when this box played dead last
 }
 
 // New registers what this box answers.
-func New(cfg Config) *Drills {
+func New(cfg Config) *Runner {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	d := &Drills{cfg: cfg}
-	cfg.Net.Handle(protocol, p2p.Members, d.serve)
+	d := &Runner{cfg: cfg}
+	cfg.Network.Handle(drillProtocol, p2p.AllowMembers, d.serve)
 	return d
 }
 
-// protocol is the one by which boxes speak of drills.
-const protocol = "/redhen/drill/1"
+// drillProtocol is the one by which boxes speak of drills.
+const drillProtocol = "/redhen/drill/1"
 
 // The kinds of questions. The numbers are sent: never reused.
 const (
-	askMay   = 1 // would you play dead?
-	askDead  = 2 // play dead now
-	askProve = 3 // show that people carry on
-	askKeep  = 4 // keep the report
+	kindCheckOrder  = 1 // would you play dead?
+	kindStartOutage = 2 // play dead now
+	kindProbe       = 3 // show that people carry on
+	kindStoreReport = 4 // keep the report
 )
 
-type question struct {
+type drillRequest struct {
 	Kind   int    `cbor:"1,keyasint"`
 	Order  Order  `cbor:"2,keyasint"`
 	Token  string `cbor:"3,keyasint,omitempty"` // prove: of somebody who logged in at the asking box
@@ -121,98 +123,98 @@ type question struct {
 	Report []byte `cbor:"6,keyasint,omitempty"` // keep
 }
 
-// refusal says why a box does not do what is asked. The texts are sent and never change.
-type refusal string
+// refusalReason says why a box does not do what is asked. The texts are sent and never change.
+type refusalReason string
 
 const (
-	refusedByKeeper refusal = "keeper" // its keeper refuses drills
-	refusedOrder    refusal = "order"  // the order does not hold here
-	refusedAgain    refusal = "again"  // it played dead just now
-	noAnswer        refusal = "silent" // it did not answer; never sent
+	refusedByKeeper     refusalReason = "keeper" // its keeper refuses drills
+	refusedInvalidOrder refusalReason = "order"  // the order does not hold here
+	refusedTooSoon      refusalReason = "again"  // it played dead just now
+	refusedNoResponse   refusalReason = "silent" // it did not answer; never sent
 )
 
-type answer struct {
-	Refused refusal `cbor:"1,keyasint,omitempty"`
-	Proof   Proof   `cbor:"2,keyasint"`
+type drillResponse struct {
+	Refused     refusalReason `cbor:"1,keyasint,omitempty"`
+	ProbeResult ProbeResult   `cbor:"2,keyasint"`
 }
 
 const (
-	maxMessage = 128 << 10
-	askFor     = 10 * time.Second
-	proveFor   = 40 * time.Second
-	lastWord   = 300 * time.Millisecond // for the answer to leave before the links go
+	maxMessageSize  = 128 << 10
+	requestTimeout  = 10 * time.Second
+	probeTimeout    = 40 * time.Second
+	disconnectDelay = 300 * time.Millisecond // for the answer to leave before the links go
 )
 
-func (d *Drills) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-	s.SetDeadline(time.Now().Add(proveFor + askFor)) // an error shows at the first read
-	var q question
-	if err := wire.Read(s, maxMessage, &q); err != nil {
+func (d *Runner) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+	s.SetDeadline(time.Now().Add(probeTimeout + requestTimeout)) // an error shows at the first read
+	var q drillRequest
+	if err := wire.Read(s, maxMessageSize, &q); err != nil {
 		d.cfg.Logger.Warn("drill: question refused", "box", from.Short(), "err", err)
 		return
 	}
-	a := d.answer(ctx, from, q)
+	a := d.handleRequest(ctx, from, q)
 	if err := wire.Write(s, a); err != nil {
 		d.cfg.Logger.Debug("drill: answer", "err", err)
 	}
 	s.CloseWrite()
 }
 
-func (d *Drills) answer(ctx context.Context, from ident.BoxID, q question) (a answer) {
+func (d *Runner) handleRequest(ctx context.Context, from ident.BoxID, q drillRequest) (a drillResponse) {
 	switch q.Kind {
-	case askMay, askDead:
-		a.Refused = d.judge(q.Order)
-		if a.Refused == "" && q.Kind == askDead {
-			d.playDead(from)
+	case kindCheckOrder, kindStartOutage:
+		a.Refused = d.checkOrder(q.Order)
+		if a.Refused == "" && q.Kind == kindStartOutage {
+			d.startOutage(from)
 		}
-	case askProve:
-		ctx, end := context.WithTimeout(ctx, proveFor)
-		defer end()
-		a.Proof = d.prove(ctx, q)
-	case askKeep:
-		if err := d.keep(q.Report); err != nil {
+	case kindProbe:
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		a.ProbeResult = d.probe(ctx, q)
+	case kindStoreReport:
+		if err := d.storeReport(q.Report); err != nil {
 			d.cfg.Logger.Warn("drill: report", "box", from.Short(), "err", err)
-			a.Refused = refusedOrder
+			a.Refused = refusedInvalidOrder
 		}
 	default:
-		a.Refused = refusedOrder
+		a.Refused = refusedInvalidOrder
 	}
 	return a
 }
 
-// judge says why this box does not obey an order, "" when it does.
-func (d *Drills) judge(o Order) refusal {
-	var unfit error
+// checkOrder says why this box does not obey an order, "" when it does.
+func (d *Runner) checkOrder(o Order) refusalReason {
+	var orderErr error
 	var settings circlestate.BoxSettings
-	err := d.look(func(v circlestate.View, r *roster.State) error {
-		unfit, settings = o.check(r, d.cfg.Box, d.cfg.Now()), v.BoxSettings(d.cfg.Box)
+	err := d.readState(func(v circlestate.View, r *roster.State) error {
+		orderErr, settings = o.check(r, d.cfg.Box, d.cfg.Now()), v.BoxSettings(d.cfg.Box)
 		return nil
 	})
 	d.mu.Lock()
-	again := !d.dead.IsZero() && time.Since(d.dead) < Length+rest
+	tooSoon := !d.lastOutage.IsZero() && time.Since(d.lastOutage) < OutageDuration+cooldownPeriod
 	d.mu.Unlock()
 	switch {
-	case err != nil || unfit != nil:
-		d.cfg.Logger.Warn("drill: order refused", "err", errors.Join(err, unfit))
-		return refusedOrder
+	case err != nil || orderErr != nil:
+		d.cfg.Logger.Warn("drill: order refused", "err", errors.Join(err, orderErr))
+		return refusedInvalidOrder
 	case settings.NoDrills:
 		return refusedByKeeper
-	case again:
-		return refusedAgain
+	case tooSoon:
+		return refusedTooSoon
 	}
 	return ""
 }
 
-// playDead has the links go once the answer has left.
-func (d *Drills) playDead(by ident.BoxID) {
+// startOutage has the links go once the answer has left.
+func (d *Runner) startOutage(by ident.BoxID) {
 	d.mu.Lock()
-	d.dead = time.Now()
+	d.lastOutage = time.Now()
 	d.mu.Unlock()
-	d.cfg.Logger.Info("fire drill: plays dead", "by", by.Short(), "for", Length)
-	time.AfterFunc(lastWord, func() { d.cfg.Net.PlayDead(Length) })
+	d.cfg.Logger.Info("fire drill: plays dead", "by", by.Short(), "for", OutageDuration)
+	time.AfterFunc(disconnectDelay, func() { d.cfg.Network.SimulateOutage(OutageDuration) })
 }
 
-func (d *Drills) look(fn func(circlestate.View, *roster.State) error) error {
-	return d.cfg.Node.Directory(func(v circlestate.View) error {
+func (d *Runner) readState(fn func(circlestate.View, *roster.State) error) error {
+	return d.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return raftnode.ErrNoCircle
 		}
@@ -220,17 +222,17 @@ func (d *Drills) look(fn func(circlestate.View, *roster.State) error) error {
 	})
 }
 
-func (d *Drills) reportPath() string { return filepath.Join(d.cfg.Dir, statedir.Drill) }
+func (d *Runner) reportPath() string { return filepath.Join(d.cfg.Dir, statedir.DrillReportFile) }
 
-// keep keeps a report that a keeper of this circle signed, unless it has a later one.
-func (d *Drills) keep(b []byte) error {
+// storeReport keeps a report that a keeper of this circle signed, unless it has a later one.
+func (d *Runner) storeReport(b []byte) error {
 	r, err := DecodeReport(b)
 	if err != nil {
 		return err
 	}
-	err = d.look(func(_ circlestate.View, ro *roster.State) error {
-		if r.Order.Circle != ro.Circle() || !isKeeper(ro, r.Order.Key) {
-			return errOrder
+	err = d.readState(func(_ circlestate.View, ro *roster.State) error {
+		if r.Order.Circle != ro.Circle() || !isKeeperKey(ro, r.Order.KeeperKey) {
+			return errUnauthorizedOrder
 		}
 		return nil
 	})
@@ -239,21 +241,21 @@ func (d *Drills) keep(b []byte) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if last, ok := d.last(); ok && last.Ended > r.Ended {
+	if last, ok := d.loadReportLocked(); ok && last.EndedAt > r.EndedAt {
 		return nil
 	}
-	return atomicfile.Keep(d.reportPath(), b)
+	return atomicfile.WriteWithBackup(d.reportPath(), b)
 }
 
-// Last returns the report of the last drill, if there was one.
-func (d *Drills) Last() (Report, bool) {
+// LastReport returns the report of the last drill, if there was one.
+func (d *Runner) LastReport() (Report, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.last()
+	return d.loadReportLocked()
 }
 
-func (d *Drills) last() (Report, bool) {
-	b, err := atomicfile.Kept(d.reportPath(), maxReport)
+func (d *Runner) loadReportLocked() (Report, bool) {
+	b, err := atomicfile.ReadWithBackup(d.reportPath(), maxReportSize)
 	if err != nil {
 		return Report{}, false
 	}
@@ -262,9 +264,9 @@ func (d *Drills) last() (Report, bool) {
 }
 
 // SetConsent has this box take part in drills, or not.
-func (d *Drills) SetConsent(ctx context.Context, consents bool) error {
+func (d *Runner) SetConsent(ctx context.Context, consents bool) error {
 	var settings circlestate.BoxSettings
-	err := d.look(func(v circlestate.View, _ *roster.State) error {
+	err := d.readState(func(v circlestate.View, _ *roster.State) error {
 		settings = v.BoxSettings(d.cfg.Box)
 		return nil
 	})
@@ -272,7 +274,7 @@ func (d *Drills) SetConsent(ctx context.Context, consents bool) error {
 		return err
 	}
 	settings.NoDrills = !consents
-	out, err := d.cfg.Node.Command(ctx, circlestate.Command{SetBox: &circlestate.SetBox{Settings: settings}})
+	out, err := d.cfg.Node.ProposeCommand(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("set consent: %s", out.Code)
 	}

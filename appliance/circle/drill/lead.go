@@ -19,73 +19,73 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Step is where a drill is; Proof is what a box just showed.
-type Step struct {
-	Stage string
-	Proof *Proof
+// Progress is where a drill is; Proof is what a box just showed.
+type Progress struct {
+	Stage       string
+	ProbeResult *ProbeResult
 }
 
 // The stages of a drill.
 const (
-	StageAsking = "asking" // the boxes of the house whether they play dead
-	StageSilent = "silent" // they do
-	StageProof  = "proof"  // a box showed something
-	StageBack   = "back"   // they are in reach again
+	StageRequesting = "asking" // the boxes of the house whether they play dead
+	StageOffline    = "silent" // they do
+	StageProbed     = "proof"  // a box showed something
+	StageRecovered  = "back"   // they are in reach again
 )
 
-// party is who takes part.
-type party struct {
-	order  Order
-	house  roster.House
-	boxes  []roster.Box // of the house
-	others []roster.Box // of all other houses, this one among them
-	keeper circlestate.Account
-	key    ident.Key
-	token  string
-	fs     *space.FS
+// drillPlan is who takes part.
+type drillPlan struct {
+	order        Order
+	house        roster.House
+	targetBoxes  []roster.Box // of the house
+	otherBoxes   []roster.Box // of all other houses, this one among them
+	keeper       circlestate.Account
+	keeperKey    ident.Key
+	sessionToken string
+	fs           *space.FS
 }
 
 // Run has a house play dead, in the name of a keeper, and returns the signed
 // report; tell hears of each step. When ctx ends the house comes back all the same.
-func (d *Drills) Run(ctx context.Context, house, keeper, password string, tell func(Step)) (Report, error) {
-	if !d.running.TryLock() {
-		return Report{}, ErrRunning
+func (d *Runner) Run(ctx context.Context, house, keeper, password string, onProgress func(Progress)) (Report, error) {
+	if !d.runMu.TryLock() {
+		return Report{}, ErrAlreadyRunning
 	}
-	defer d.running.Unlock()
-	p, err := d.gather(ctx, house, keeper, password)
+	defer d.runMu.Unlock()
+	p, err := d.prepare(ctx, house, keeper, password)
 	if err != nil {
 		return Report{}, err
 	}
-	if err := d.whole(ctx, p); err != nil {
+	if err := d.checkHealthy(ctx, p); err != nil {
 		return Report{}, err
 	}
-	probe := fmt.Sprintf("/Fire drill %s.txt", hex.EncodeToString(p.order.ID[:4]))
+	probePath := fmt.Sprintf("/Fire drill %s.txt", hex.EncodeToString(p.order.ID[:4]))
 	text := "Written before " + p.house.Name + " played dead.\n"
-	if _, err := p.fs.Put(ctx, probe, strings.NewReader(text), space.PutOptions{Size: int64(len(text))}); err != nil {
+	if _, err := p.fs.Put(ctx, probePath, strings.NewReader(text), space.PutOptions{Size: int64(len(text))}); err != nil {
 		return Report{}, err
 	}
 	defer func() {
-		clean, end := context.WithTimeout(context.WithoutCancel(ctx), askFor)
-		defer end()
-		if _, err := p.fs.Remove(clean, probe, space.WriteOptions{}); err != nil {
-			d.cfg.Logger.Warn("drill: its file stays", "path", probe, "err", err)
+		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+		defer cancel()
+		if _, err := p.fs.Remove(cleanupCtx, probePath, space.WriteOptions{}); err != nil {
+			d.cfg.Logger.Warn("drill: its file stays", "path", probePath, "err", err)
 		}
 	}()
-	tell(Step{Stage: StageAsking})
-	for _, kind := range []int{askMay, askDead} {
-		if err := d.order(ctx, p, kind); err != nil {
+	onProgress(Progress{Stage: StageRequesting})
+	for _, kind := range []int{kindCheckOrder, kindStartOutage} {
+		if err := d.sendOrder(ctx, p, kind); err != nil {
 			return Report{}, err
 		}
 	}
-	return d.watch(ctx, p, question{Kind: askProve, Order: p.order, Token: p.token, Path: probe, Text: text}, tell)
+	return d.observeOutage(ctx, p, drillRequest{Kind: kindProbe, Order: p.order, Token: p.sessionToken, Path: probePath, Text: text}, onProgress)
 }
 
-// gather finds out who takes part, and opens the keeper's key.
-func (d *Drills) gather(ctx context.Context, house, keeper, password string) (p party, err error) {
-	err = d.look(func(v circlestate.View, r *roster.State) error {
+// prepare finds out who takes part, and opens the keeper's key.
+func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p drillPlan, err error) {
+	err = d.readState(func(v circlestate.View, r *roster.State) error {
 		var ok bool
-		if p.keeper, ok = account.Find(v, keeper); !ok {
-			return account.ErrUnknown
+		if p.keeper, ok = account.FindByName(v, keeper); !ok {
+			return account.ErrUnknownAccount
 		}
 		me, _ := r.Box(d.cfg.Box)
 		houses := r.Houses()
@@ -101,9 +101,9 @@ func (d *Drills) gather(ctx context.Context, house, keeper, password string) (p 
 		p.house = houses[i]
 		for _, b := range r.Members() {
 			if b.House == p.house.ID {
-				p.boxes = append(p.boxes, b)
+				p.targetBoxes = append(p.targetBoxes, b)
 			} else {
-				p.others = append(p.others, b)
+				p.otherBoxes = append(p.otherBoxes, b)
 			}
 		}
 		p.order = Order{Circle: r.Circle(), House: p.house.ID, Time: d.cfg.Now().UnixMilli()}
@@ -112,59 +112,59 @@ func (d *Drills) gather(ctx context.Context, house, keeper, password string) (p 
 	if err != nil {
 		return p, err
 	}
-	if p.key, err = d.cfg.Accounts.KeeperKey(ctx, p.keeper.ID, password); err != nil {
+	if p.keeperKey, err = d.cfg.Accounts.UnlockKeeperKey(ctx, p.keeper.ID, password); err != nil {
 		return p, err
 	}
 	rand.Read(p.order.ID[:]) // never fails
-	p.order.sign(p.key)
+	p.order.sign(p.keeperKey)
 	var s account.Session
-	if p.token, s, err = d.cfg.Accounts.Login(ctx, p.keeper.Name, password); err != nil {
+	if p.sessionToken, s, err = d.cfg.Accounts.Login(ctx, p.keeper.Name, password); err != nil {
 		return p, err
 	}
-	p.fs, err = d.cfg.Space(ctx, s.Account, s.Name)
+	p.fs, err = d.cfg.OpenSpace(ctx, s.Account, s.LoginName)
 	return p, err
 }
 
-// whole refuses a drill that would find the circle hurt already: every box is
+// checkHealthy refuses a drill that would find the circle hurt already: every box is
 // there, and every space complete.
-func (d *Drills) whole(ctx context.Context, p party) error {
-	if n := len(d.silent(ctx, slices.Concat(p.boxes, p.others))); n > 0 {
-		return fmt.Errorf("%w: %d boxes are silent", ErrNotNow, n)
+func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
+	if n := len(d.offlineBoxes(ctx, slices.Concat(p.targetBoxes, p.otherBoxes))); n > 0 {
+		return fmt.Errorf("%w: %d boxes are silent", ErrCircleDegraded, n)
 	}
 	r, err := d.cfg.Status.Report(ctx)
 	if err != nil {
 		return err
 	}
 	for _, s := range r.Spaces {
-		if !s.Complete() {
-			return fmt.Errorf("%w: %s", ErrNotNow, s.Words)
+		if !s.IsComplete() {
+			return fmt.Errorf("%w: %s", ErrCircleDegraded, s.Description)
 		}
 	}
 	return nil
 }
 
-// silent returns those of the boxes that this one does not hear.
-func (d *Drills) silent(ctx context.Context, boxes []roster.Box) (silent []roster.Box) {
+// offlineBoxes returns those of the boxes that this one does not hear.
+func (d *Runner) offlineBoxes(ctx context.Context, boxes []roster.Box) (offline []roster.Box) {
 	st, _ := d.cfg.Node.Status(ctx) // without a status, no other box counts as heard
-	heard := map[ident.BoxID]bool{d.cfg.Box: true}
+	online := map[ident.BoxID]bool{d.cfg.Box: true}
 	for _, b := range st.Boxes {
-		heard[b.Box] = b.Alive
+		online[b.Box] = b.Online
 	}
 	for _, b := range boxes {
-		if !heard[b.ID] {
-			silent = append(silent, b)
+		if !online[b.ID] {
+			offline = append(offline, b)
 		}
 	}
-	return silent
+	return offline
 }
 
-// order asks every box of the house, and returns the first refusal.
-func (d *Drills) order(ctx context.Context, p party, kind int) error {
-	for _, b := range p.boxes {
-		a, err := d.ask(ctx, b.ID, question{Kind: kind, Order: p.order}, askFor)
+// sendOrder asks every box of the house, and returns the first refusal.
+func (d *Runner) sendOrder(ctx context.Context, p drillPlan, kind int) error {
+	for _, b := range p.targetBoxes {
+		a, err := d.sendRequest(ctx, b.ID, drillRequest{Kind: kind, Order: p.order}, requestTimeout)
 		if err != nil {
 			d.cfg.Logger.Info("drill: no answer", "box", b.ID.Short(), "err", err)
-			a.Refused = noAnswer
+			a.Refused = refusedNoResponse
 		}
 		if a.Refused != "" {
 			return &RefusedError{b.Name, a.Refused}
@@ -173,10 +173,10 @@ func (d *Drills) order(ctx context.Context, p party, kind int) error {
 	return nil
 }
 
-func (d *Drills) ask(ctx context.Context, to ident.BoxID, q question, patience time.Duration) (a answer, err error) {
-	ctx, end := context.WithTimeout(ctx, patience)
-	defer end()
-	s, err := d.cfg.Net.Open(ctx, to, protocol)
+func (d *Runner) sendRequest(ctx context.Context, to ident.BoxID, q drillRequest, timeout time.Duration) (a drillResponse, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	s, err := d.cfg.Network.Open(ctx, to, drillProtocol)
 	if err != nil {
 		return a, err
 	}
@@ -185,46 +185,46 @@ func (d *Drills) ask(ctx context.Context, to ident.BoxID, q question, patience t
 	if err := wire.Write(s, q); err != nil {
 		return a, err
 	}
-	return a, wire.Read(s, maxMessage, &a)
+	return a, wire.Read(s, maxMessageSize, &a)
 }
 
-// watch follows the drill to its end and signs what came of it.
-func (d *Drills) watch(ctx context.Context, p party, q question, tell func(Step)) (Report, error) {
-	r := Report{Order: p.order, House: p.house.Name, Keeper: nameOf(p.keeper), Began: d.cfg.Now().UnixMilli()}
-	end := time.Now().Add(Length)
-	r.Silent = d.until(ctx, end.Add(-Length/2), func() bool { return len(d.silent(ctx, p.boxes)) == len(p.boxes) })
-	if r.Silent {
-		tell(Step{Stage: StageSilent})
-		r.Proofs = d.proofs(ctx, p, q, tell)
+// observeOutage follows the drill to its end and signs what came of it.
+func (d *Runner) observeOutage(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) (Report, error) {
+	r := Report{Order: p.order, House: p.house.Name, Keeper: displayName(p.keeper), StartedAt: d.cfg.Now().UnixMilli()}
+	end := time.Now().Add(OutageDuration)
+	r.WentOffline = d.waitUntil(ctx, end.Add(-OutageDuration/2), func() bool { return len(d.offlineBoxes(ctx, p.targetBoxes)) == len(p.targetBoxes) })
+	if r.WentOffline {
+		onProgress(Progress{Stage: StageOffline})
+		r.ProbeResults = d.probeAll(ctx, p, q, onProgress)
 	}
-	if r.Silent = r.Silent && time.Now().Before(end.Add(lastWord)); r.Silent {
-		r.Silent = len(d.silent(ctx, p.boxes)) == len(p.boxes)
+	if r.WentOffline = r.WentOffline && time.Now().Before(end.Add(disconnectDelay)); r.WentOffline {
+		r.WentOffline = len(d.offlineBoxes(ctx, p.targetBoxes)) == len(p.targetBoxes)
 	}
-	r.Back = d.until(ctx, end.Add(2*Length), func() bool { return len(d.silent(ctx, p.boxes)) == 0 })
-	if r.Back {
-		tell(Step{Stage: StageBack})
+	r.Recovered = d.waitUntil(ctx, end.Add(2*OutageDuration), func() bool { return len(d.offlineBoxes(ctx, p.targetBoxes)) == 0 })
+	if r.Recovered {
+		onProgress(Progress{Stage: StageRecovered})
 	}
 	if err := ctx.Err(); err != nil {
 		return Report{}, err
 	}
-	r.Ended = d.cfg.Now().UnixMilli()
-	r.sign(p.key)
-	return r, d.spread(ctx, p, r)
+	r.EndedAt = d.cfg.Now().UnixMilli()
+	r.sign(p.keeperKey)
+	return r, d.distributeReport(ctx, p, r)
 }
 
-func nameOf(a circlestate.Account) string {
+func displayName(a circlestate.Account) string {
 	if a.FullName != "" {
 		return a.FullName
 	}
 	return a.Name
 }
 
-// until waits until cond holds; false when it does not in time.
-func (d *Drills) until(ctx context.Context, end time.Time, cond func() bool) bool {
+// waitUntil waits until cond holds; false when it does not in time.
+func (d *Runner) waitUntil(ctx context.Context, deadline time.Time, cond func() bool) bool {
 	tick := time.NewTicker(500 * time.Millisecond)
 	defer tick.Stop()
 	for !cond() {
-		if ctx.Err() != nil || time.Now().After(end) {
+		if ctx.Err() != nil || time.Now().After(deadline) {
 			return false
 		}
 		select {
@@ -235,59 +235,59 @@ func (d *Drills) until(ctx context.Context, end time.Time, cond func() bool) boo
 	return true
 }
 
-// proofs has every box of the other houses show that people carry on, side by side.
-func (d *Drills) proofs(ctx context.Context, p party, q question, tell func(Step)) []Proof {
-	list := make([]Proof, len(p.others))
+// probeAll has every box of the other houses show that people carry on, side by side.
+func (d *Runner) probeAll(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) []ProbeResult {
+	list := make([]ProbeResult, len(p.otherBoxes))
 	var mu sync.Mutex // held while tell is called
 	var wg sync.WaitGroup
-	for i, b := range p.others {
+	for i, b := range p.otherBoxes {
 		wg.Go(func() {
 			if b.ID == d.cfg.Box {
-				try, end := context.WithTimeout(ctx, proveFor)
-				defer end()
-				list[i] = d.prove(try, q)
-			} else if a, err := d.ask(ctx, b.ID, q, proveFor); err == nil {
-				list[i] = a.Proof
+				probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
+				defer cancel()
+				list[i] = d.probe(probeCtx, q)
+			} else if a, err := d.sendRequest(ctx, b.ID, q, probeTimeout); err == nil {
+				list[i] = a.ProbeResult
 			} else {
-				list[i] = Proof{Why: cut(err.Error())}
+				list[i] = ProbeResult{Failure: truncateMessage(err.Error())}
 			}
 			list[i].Box = b.Name
 			mu.Lock()
 			defer mu.Unlock()
-			tell(Step{Stage: StageProof, Proof: &list[i]})
+			onProgress(Progress{Stage: StageProbed, ProbeResult: &list[i]})
 		})
 	}
 	wg.Wait()
 	return list
 }
 
-// spread gives the report to every box, and notes the drill in the diary.
-func (d *Drills) spread(ctx context.Context, p party, r Report) error {
+// distributeReport gives the report to every box, and notes the drill in the diary.
+func (d *Runner) distributeReport(ctx context.Context, p drillPlan, r Report) error {
 	b := wire.MustMarshal(r)
-	if err := d.keep(b); err != nil {
+	if err := d.storeReport(b); err != nil {
 		return err
 	}
-	for _, box := range slices.Concat(p.others, p.boxes) {
+	for _, box := range slices.Concat(p.otherBoxes, p.targetBoxes) {
 		if box.ID == d.cfg.Box {
 			continue
 		}
-		if a, err := d.ask(ctx, box.ID, question{Kind: askKeep, Report: b}, askFor); err != nil || a.Refused != "" {
+		if a, err := d.sendRequest(ctx, box.ID, drillRequest{Kind: kindStoreReport, Report: b}, requestTimeout); err != nil || a.Refused != "" {
 			d.cfg.Logger.Warn("drill: report not kept", "box", box.ID.Short(), "refused", string(a.Refused), "err", err)
 		}
 	}
-	kept := 0
-	for i, proof := range r.Proofs {
-		if i == 0 || proof.Kept < kept {
-			kept = proof.Kept
+	minCopies := 0
+	for i, result := range r.ProbeResults {
+		if i == 0 || result.Copies < minCopies {
+			minCopies = result.Copies
 		}
 	}
 	good := "no"
-	if r.Good() {
+	if r.Passed() {
 		good = "yes"
 	}
-	_, err := d.cfg.Node.Command(ctx, circlestate.Command{ID: r.Order.ID, Diary: &circlestate.Entry{What: "fire-drill", About: map[string]string{
+	_, err := d.cfg.Node.ProposeCommand(ctx, circlestate.Command{ID: r.Order.ID, LogEvent: &circlestate.Event{Type: "fire-drill", Attrs: map[string]string{
 		"key": hex.EncodeToString(r.Order.ID[:]), "house": r.House, "by": r.Keeper, "good": good,
-		"boxes": strconv.Itoa(len(r.Proofs)), "kept": strconv.Itoa(kept), "sig": hex.EncodeToString(r.Sig),
+		"boxes": strconv.Itoa(len(r.ProbeResults)), "kept": strconv.Itoa(minCopies), "sig": hex.EncodeToString(r.Sig),
 	}}})
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"redhen/provision/wire"
 )
 
-func key(t testing.TB, n byte) ident.Key {
+func testKey(t testing.TB, n byte) ident.Key {
 	t.Helper()
 	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{n}, 32))
 	if err != nil {
@@ -21,15 +21,15 @@ func key(t testing.TB, n byte) ident.Key {
 	return k
 }
 
-var noon = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
+var testTime = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
 
-// oneBox is a circle of box 1 in one house, kept by the key 2.
-func oneBox(t *testing.T) *roster.State {
+// singleBoxRoster is a circle of box 1 in one house, kept by the key 2.
+func singleBoxRoster(t *testing.T) *roster.State {
 	t.Helper()
-	r, err := roster.Replay([]roster.Change{roster.NewFound(roster.FoundBody{
-		CircleName: "Riverside", Box: key(t, 1).BoxID(), BoxName: "oak", House: "0000000000000001", HouseName: "Oak Street",
-		Keeper: "0000000000000002", KeeperKey: key(t, 2).Public(), Time: 1,
-	}, key(t, 1))})
+	r, err := roster.Replay([]roster.Change{roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Riverside", Box: testKey(t, 1).BoxID(), BoxName: "oak", House: "0000000000000001", HouseName: "Oak Street",
+		Keeper: "0000000000000002", KeeperKey: testKey(t, 2).Public(), Time: 1,
+	}, testKey(t, 1))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,78 +37,78 @@ func oneBox(t *testing.T) *roster.State {
 }
 
 // An order holds only as it was signed, by a keeper, for this house and about now.
-func TestOrdersThatHold(t *testing.T) {
-	r := oneBox(t)
-	good := func() Order { return Order{Circle: r.Circle(), House: "0000000000000001", Time: noon.UnixMilli()} }
+func TestOrder_Check(t *testing.T) {
+	r := singleBoxRoster(t)
+	good := func() Order { return Order{Circle: r.Circle(), House: "0000000000000001", Time: testTime.UnixMilli()} }
 	for name, tc := range map[string]struct {
 		make func() Order
 		want error
 	}{
-		"good":            {func() Order { o := good(); o.sign(key(t, 2)); return o }, nil},
-		"the box's key":   {func() Order { o := good(); o.sign(key(t, 1)); return o }, errOrder},
-		"a stranger":      {func() Order { o := good(); o.sign(key(t, 9)); return o }, errOrder},
-		"unsigned":        {func() Order { o := good(); o.Key = key(t, 2).Public(); return o }, errOrder},
-		"changed":         {func() Order { o := good(); o.sign(key(t, 2)); o.ID[3]++; return o }, errOrder},
-		"another circle":  {func() Order { o := good(); o.Circle = "x"; o.sign(key(t, 2)); return o }, errOrder},
-		"another house":   {func() Order { o := good(); o.House = "0000000000000002"; o.sign(key(t, 2)); return o }, errOther},
-		"yesterday":       {func() Order { o := good(); o.Time -= 24 * 3600_000; o.sign(key(t, 2)); return o }, errStale},
-		"of tomorrow":     {func() Order { o := good(); o.Time += 24 * 3600_000; o.sign(key(t, 2)); return o }, errStale},
-		"a key too short": {func() Order { o := good(); o.sign(key(t, 2)); o.Key = o.Key[:7]; return o }, errOrder},
+		"good":            {func() Order { o := good(); o.sign(testKey(t, 2)); return o }, nil},
+		"the box's key":   {func() Order { o := good(); o.sign(testKey(t, 1)); return o }, errUnauthorizedOrder},
+		"a stranger":      {func() Order { o := good(); o.sign(testKey(t, 9)); return o }, errUnauthorizedOrder},
+		"unsigned":        {func() Order { o := good(); o.KeeperKey = testKey(t, 2).Public(); return o }, errUnauthorizedOrder},
+		"changed":         {func() Order { o := good(); o.sign(testKey(t, 2)); o.ID[3]++; return o }, errUnauthorizedOrder},
+		"another circle":  {func() Order { o := good(); o.Circle = "x"; o.sign(testKey(t, 2)); return o }, errUnauthorizedOrder},
+		"another house":   {func() Order { o := good(); o.House = "0000000000000002"; o.sign(testKey(t, 2)); return o }, errWrongHouse},
+		"yesterday":       {func() Order { o := good(); o.Time -= 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
+		"of tomorrow":     {func() Order { o := good(); o.Time += 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
+		"a key too short": {func() Order { o := good(); o.sign(testKey(t, 2)); o.KeeperKey = o.KeeperKey[:7]; return o }, errUnauthorizedOrder},
 	} {
-		if err := tc.make().check(r, key(t, 1).BoxID(), noon); !errors.Is(err, tc.want) {
+		if err := tc.make().check(r, testKey(t, 1).BoxID(), testTime); !errors.Is(err, tc.want) {
 			t.Errorf("%s: got %v, want %v", name, err, tc.want)
 		}
 	}
 }
 
-func report(t testing.TB) Report {
+func signedReport(t testing.TB) Report {
 	o := Order{Circle: "c", House: "h", Time: 5}
-	o.sign(key(t, 2))
-	r := Report{Order: o, House: "Mill Lane", Keeper: "Ada", Began: 1, Ended: 2, Silent: true, Back: true, Proofs: []Proof{
-		{Box: "oak", House: "Oak Street", Login: true, Read: true, Write: true, Kept: 2},
-		{Box: "hill", House: "Hill Top", Login: true, Read: true, Write: true, Kept: 2},
+	o.sign(testKey(t, 2))
+	r := Report{Order: o, House: "Mill Lane", Keeper: "Ada", StartedAt: 1, EndedAt: 2, WentOffline: true, Recovered: true, ProbeResults: []ProbeResult{
+		{Box: "oak", House: "Oak Street", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 2},
+		{Box: "hill", House: "Hill Top", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 2},
 	}}
-	r.sign(key(t, 2))
+	r.sign(testKey(t, 2))
 	return r
 }
 
-func TestReportsInWords(t *testing.T) {
+func TestReport_Summary(t *testing.T) {
 	for want, change := range map[string]func(*Report){
 		"Mill Lane played dead for a minute, and people carried on at hill and oak: log in, read and write. It is back by itself. Nothing is lost.":                                                                           func(*Report) {},
-		"The drill did not come about: Mill Lane was in reach all the time, or back too early. Nothing is lost. Try again in ten minutes.":                                                                                    func(r *Report) { r.Silent = false },
-		"Mill Lane played dead for a minute, and not all went well: at hill reading did not work. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.":                              func(r *Report) { r.Proofs[1].Read = false },
-		"Mill Lane played dead for a minute, and not all went well: at oak logging in did not work; Mill Lane is not back yet. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.": func(r *Report) { r.Proofs[0].Login, r.Back = false, false },
+		"The drill did not come about: Mill Lane was in reach all the time, or back too early. Nothing is lost. Try again in ten minutes.":                                                                                    func(r *Report) { r.WentOffline = false },
+		"Mill Lane played dead for a minute, and not all went well: at hill reading did not work. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.":                              func(r *Report) { r.ProbeResults[1].ReadOK = false },
+		"Mill Lane played dead for a minute, and not all went well: at oak logging in did not work; Mill Lane is not back yet. A drill deletes nothing. See how the circle is, and show the report to somebody who can help.": func(r *Report) { r.ProbeResults[0].LoginOK, r.Recovered = false, false },
 	} {
-		r := report(t)
+		r := signedReport(t)
 		change(&r)
-		if got := r.Sentence(nil); got != want {
+		if got := r.Summary(nil); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
-		if r.Good() != strings.Contains(want, "carried on") {
-			t.Errorf("good %v: %s", r.Good(), want)
+		if r.Passed() != strings.Contains(want, "carried on") {
+			t.Errorf("good %v: %s", r.Passed(), want)
 		}
 	}
 }
 
 // Every refusal has a sentence with what happened, that nothing changed, and what to do.
-func TestRefusalsInWords(t *testing.T) {
+func TestExplain_CoversEveryRefusal(t *testing.T) {
 	for _, err := range []error{
-		ErrOneHouse, ErrOwnHouse, ErrNoHouse, ErrNotNow, ErrRunning,
-		&RefusedError{"Mabel", refusedByKeeper}, &RefusedError{"Mabel", refusedAgain}, &RefusedError{"Mabel", refusedOrder}, &RefusedError{"Mabel", noAnswer},
+		ErrOneHouse, ErrOwnHouse, ErrNoHouse, ErrCircleDegraded, ErrAlreadyRunning,
+		&RefusedError{"Mabel", refusedByKeeper}, &RefusedError{"Mabel", refusedTooSoon}, &RefusedError{"Mabel", refusedInvalidOrder}, &RefusedError{"Mabel", refusedNoResponse},
 	} {
 		w, ok := Explain(err)
-		if !ok || w.Code == "" || !strings.Contains(w.Sentence, ". Nothing was changed. ") || !strings.HasSuffix(w.Sentence, ".") {
+		if !ok || w.Code == "" || !strings.Contains(w.English, ". Nothing was changed. ") || !strings.HasSuffix(w.English, ".") {
 			t.Errorf("%v: %+v", err, w)
 		}
 	}
-	if _, ok := Explain(errStale); ok {
+	if _, ok := Explain(errStaleOrder); ok {
 		t.Error("an error of the inside is shown to people")
 	}
 }
 
 // FuzzReport: whatever comes, only what its keeper signed is a report.
 func FuzzReport(f *testing.F) {
-	good := wire.MustMarshal(report(f))
+	good := wire.MustMarshal(signedReport(f))
 	f.Add(good)
 	f.Add([]byte{})
 	f.Add(bytes.Replace(good, []byte("Mill"), []byte("Hill"), 1))
@@ -117,7 +117,7 @@ func FuzzReport(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if !ident.Verify(r.Order.Key, reportPurpose, r.message(), r.Sig) {
+		if !ident.Verify(r.Order.KeeperKey, reportSignaturePurpose, r.signedBytes(), r.Sig) {
 			t.Error("not signed")
 		}
 		if _, err := DecodeReport(wire.MustMarshal(r)); err != nil {

@@ -15,38 +15,38 @@ import (
 	"redhen/provision/qr"
 )
 
-// Link is what the QR code opens, on a phone in the house of the box.
-const Link = "http://redhen.local/"
+// BoxURL is what the QR code opens, on a phone in the house of the box.
+const BoxURL = "http://redhen.local/"
 
 // Card is what stands on the page. House and Code are needed.
 type Card struct {
-	House   string    // where the box will stand
-	Circle  string    // whose it becomes; may be empty
-	Giver   string    // whom to call; may be empty
-	Code    string    // claim code, as it is shown
-	Wifi    string    // name of the network that the box joins by itself; empty: it needs the cable
-	Expires time.Time // until when it must have been plugged in; in the giver's time zone; zero: the card does not say
-	Waived  bool      // the giver need not say yes
+	House       string    // where the box will stand
+	Circle      string    // whose it becomes; may be empty
+	Giver       string    // whom to call; may be empty
+	ClaimCode   string    // claim code, as it is shown
+	WifiName    string    // name of the network that the box joins by itself; empty: it needs the cable
+	Expires     time.Time // until when it must have been plugged in; in the giver's time zone; zero: the card does not say
+	PreApproved bool      // the giver need not say yes
 
-	// Setup and SetupPassword are of the network that the box opens itself while it is on
+	// HotspotName and HotspotPassword are of the network that the box opens itself while it is on
 	// no other; empty: it opens none.
-	Setup, SetupPassword string
+	HotspotName, HotspotPassword string
 }
 
 //go:embed card.html
-var page string
+var cardTemplate string
 
-// HTML returns the page in a language, whole in itself: it loads nothing, and is made for
+// RenderHTML returns the page in a language, whole in itself: it loads nothing, and is made for
 // paper, on one side of which it fits.
-func HTML(c Card, in *i18n.Words) ([]byte, error) {
-	if c.House == "" || c.Code == "" {
+func RenderHTML(c Card, translator *i18n.Translator) ([]byte, error) {
+	if c.House == "" || c.ClaimCode == "" {
 		return nil, errors.New("gift card: house or code is missing")
 	}
-	code, err := qr.Draw(Link)
+	code, err := qr.Encode(BoxURL)
 	if err != nil {
 		return nil, fmt.Errorf("gift card: %w", err)
 	}
-	t, err := template.New("card").Funcs(template.FuncMap{"say": in.Say}).Parse(page)
+	t, err := template.New("card").Funcs(template.FuncMap{"say": translator.Translate}).Parse(cardTemplate)
 	if err != nil {
 		return nil, fmt.Errorf("gift card: %w", err)
 	}
@@ -55,7 +55,7 @@ func HTML(c Card, in *i18n.Words) ([]byte, error) {
 		Card
 		Lang, Link, Until string
 		QR                template.HTML
-	}{c, in.Lang(), Link, in.LongDate(c.Expires), template.HTML(code.SVG())})
+	}{c, translator.Lang(), BoxURL, translator.FormatLongDate(c.Expires), template.HTML(code.SVG())})
 	if err != nil {
 		return nil, fmt.Errorf("gift card: %w", err)
 	}

@@ -8,92 +8,92 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func (b *box) rise() {
-	b.reads = 2
-	b.must(circlestate.Command{SetBox: &circlestate.SetBox{Settings: circlestate.BoxSettings{Reads: 2}}})
+func (b *testBox) raiseFormatLevel() {
+	b.formatLevel = 2
+	b.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 }
 
-func (b *box) change(c roster.Change) {
+func (b *testBox) applyRosterChange(c roster.Change) {
 	b.t.Helper()
-	b.must(circlestate.Command{Roster: &circlestate.RosterChange{Change: c}})
+	b.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: c}})
 }
 
-// rekeyed is one keeper's circle, which gave elm up, rose, and has another key for its keeper.
-func rekeyed(t *testing.T) (w *world, ash, elm *box) {
-	w = newWorld(t)
-	ash, elm = w.box(1, "ash"), w.box(2, "elm")
-	ash.found()
-	keeper, circle, key := ash.account().ID, ash.roster().Circle(), elm.keeper
-	ash.must(circlestate.Command{Admit: &circlestate.Admit{Change: roster.NewAdmit(roster.AdmitBody{
-		Circle: circle, Inviter: ash.id(), Box: elm.id(), BoxName: "elm", House: ash.house(), Keeper: keeper, KeeperKey: ash.keeper.Public(),
+// newRekeyedCircle is one keeper's circle, which gave elm up, rose, and has another key for its keeper.
+func newRekeyedCircle(t *testing.T) (w *testEnv, ash, elm *testBox) {
+	w = newTestEnv(t)
+	ash, elm = w.newBox(1, "ash"), w.newBox(2, "elm")
+	ash.createCircle()
+	keeper, circle, key := ash.keeperAccount().ID, ash.roster().Circle(), elm.keeperKey
+	ash.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: roster.NewAdmit(roster.AdmitBody{
+		Circle: circle, Inviter: ash.id(), Box: elm.id(), BoxName: "elm", House: ash.houseID(), Keeper: keeper, KeeperKey: ash.keeperKey.Public(),
 	}, ash.key, elm.key)}})
-	elm.copyOf(ash)
-	elm.apart = true
+	elm.copyStateFrom(ash)
+	elm.partitioned = true
 	ash.takeOver(elm)
-	ash.rise()
-	ash.must(circlestate.Command{ResetKeeper: &circlestate.ResetKeeper{Account: keeper, If: 1, Password: []byte{2}, Key: key.Public(), SealedKey: []byte{2}}})
-	ash.change(roster.NewRekey(roster.KeeperBody{Circle: circle, Box: ash.id(), Rev: 1, Keeper: keeper, KeeperKey: key.Public()}, ash.key, key))
+	ash.raiseFormatLevel()
+	ash.mustApply(circlestate.Command{ResetKeeperPassword: &circlestate.ResetKeeperPassword{Account: keeper, IfVersion: 1, Password: []byte{2}, Key: key.Public(), SealedKey: []byte{2}}})
+	ash.applyRosterChange(roster.NewRekey(roster.KeeperChangeBody{Circle: circle, Box: ash.id(), Rev: 1, Keeper: keeper, KeeperKey: key.Public()}, ash.key, key))
 	return w, ash, elm
 }
 
-func TestAnOldBoxGetsTheChainThatItReadsAndTheRestWhenUpdated(t *testing.T) {
-	_, ash, elm := rekeyed(t)
+func TestRejoin_OutdatedBoxGetsOnlyReadableChanges(t *testing.T) {
+	_, ash, elm := newRekeyedCircle(t)
 	mine := elm.roster()
-	r, err := ash.answer(elm.id(), call{Circle: mine.Circle(), Len: mine.Len(), Head: mine.Head()})
-	if err != nil || len(r.News) != 1 {
-		t.Fatalf("got %d changes, %v; want the takeover alone", len(r.News), err)
+	r, err := ash.handleRequest(elm.id(), syncRequest{Circle: mine.Circle(), ChainLen: mine.Len(), Head: mine.Head()})
+	if err != nil || len(r.Changes) != 1 {
+		t.Fatalf("got %d changes, %v; want the takeover alone", len(r.Changes), err)
 	}
-	if err := elm.look(); err != nil || elm.Outcast() == nil {
+	if err := elm.poll(); err != nil || elm.Removal() == nil {
 		t.Fatalf("it does not learn that it is out: %v", err)
 	}
-	if got := ash.Returns(); len(got) != 1 || !got[0].TooOld || ash.LetIn(t.Context(), elm.id()) == nil {
+	if got := ash.PendingRequests(); len(got) != 1 || !got[0].TooOld || ash.Approve(t.Context(), elm.id()) == nil {
 		t.Fatalf("returns: %+v", got)
 	}
-	elm.reads = 2
-	if err := errors.Join(elm.look(), ash.LetIn(t.Context(), elm.id()), elm.look()); err != nil || elm.rejoined == 0 {
+	elm.formatLevel = 2
+	if err := errors.Join(elm.poll(), ash.Approve(t.Context(), elm.id()), elm.poll()); err != nil || elm.rejoinedAs == 0 {
 		t.Errorf("not home: %v", err)
 	}
 }
 
-func TestABoxThatPartedDoesNotComeHome(t *testing.T) {
-	_, ash, elm := parted(t)
-	ash.rise()
-	gone := ash.goneBody(elm)
-	ash.change(roster.NewPart(roster.PartBody{Circle: gone.Circle, Boxes: []roster.Lost{{Box: gone.Box, Rev: gone.Rev}}}, ash.keeper))
-	then := ash.roster()
-	ash.change(roster.NewRename(roster.RenameBody{Circle: gone.Circle, Box: ash.id(), Rev: 1, Name: "later"}, ash.key))
+func TestRejoin_SplitOffBoxDoesNotRejoin(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
+	ash.raiseFormatLevel()
+	gone := ash.removalBody(elm)
+	ash.applyRosterChange(roster.NewSplit(roster.SplitBody{Circle: gone.Circle, Boxes: []roster.BoxRevision{{Box: gone.Box, Rev: gone.Rev}}}, ash.keeperKey))
+	atSplit := ash.roster()
+	ash.applyRosterChange(roster.NewRename(roster.RenameBody{Circle: gone.Circle, Box: ash.id(), Rev: 1, Name: "later"}, ash.key))
 
-	if err := elm.look(); err != nil || elm.Outcast() == nil {
-		t.Errorf("while it is old: %v, %v", elm.Outcast(), err)
+	if err := elm.poll(); err != nil || elm.Removal() == nil {
+		t.Errorf("while it is old: %v, %v", elm.Removal(), err)
 	}
-	elm.reads = 2
-	if err := elm.look(); !errors.Is(err, errLeft) || elm.Outcast() != nil || elm.ahead.Head() != then.Head() {
-		t.Errorf("got %v and %d changes, want %d", err, elm.ahead.Len(), then.Len())
+	elm.formatLevel = 2
+	if err := elm.poll(); !errors.Is(err, errLeftCircle) || elm.Removal() != nil || elm.pendingRoster.Head() != atSplit.Head() {
+		t.Errorf("got %v and %d changes, want %d", err, elm.pendingRoster.Len(), atSplit.Len())
 	}
-	self, _ := then.Box(elm.id())
-	wish := roster.Encode(elm.admission(then, self, ash.id()))
-	if _, err := ash.answer(elm.id(), call{Circle: gone.Circle, Len: then.Len(), Head: then.Head(), Admit: wish, Reads: 2}); !errors.Is(err, errLeft) {
+	self, _ := atSplit.Box(elm.id())
+	admission := roster.Encode(elm.admissionRequest(atSplit, self, ash.id()))
+	if _, err := ash.handleRequest(elm.id(), syncRequest{Circle: gone.Circle, ChainLen: atSplit.Len(), Head: atSplit.Head(), Admission: admission, FormatLevel: 2}); !errors.Is(err, errLeftCircle) {
 		t.Errorf("it asks all the same: %v", err)
 	}
 	elm.takeOver(ash)
-	if err := elm.visit(t.Context()); !errors.Is(err, errLeft) || elm.Parted() != nil {
-		t.Errorf("on its own: %v, %+v", err, elm.Parted())
+	if err := elm.pollLostBoxes(t.Context()); !errors.Is(err, errLeftCircle) || elm.Fork() != nil {
+		t.Errorf("on its own: %v, %+v", err, elm.Fork())
 	}
-	if got := ash.Returns(); len(got) != 0 || elm.rejoined != 0 || elm.gaveWay != 0 {
+	if got := ash.PendingRequests(); len(got) != 0 || elm.rejoinedAs != 0 || elm.mergedAs != 0 {
 		t.Errorf("on its way home: %+v", got)
 	}
 }
 
-func TestAPartingEndsTheQuestionWhichSideGoesOn(t *testing.T) {
-	_, ash, elm := parted(t)
+func TestFork_EndedByCircleSplit(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
 	elm.takeOver(ash)
-	ash.rise()
-	if err := ash.visit(t.Context()); ash.Parted() == nil {
+	ash.raiseFormatLevel()
+	if err := ash.pollLostBoxes(t.Context()); ash.Fork() == nil {
 		t.Fatalf("nothing to pick: %v", err)
 	}
-	gone := ash.goneBody(elm)
-	ash.change(roster.NewPart(roster.PartBody{Circle: gone.Circle, Boxes: []roster.Lost{{Box: gone.Box, Rev: gone.Rev}}}, ash.keeper))
-	if err := ash.visit(t.Context()); err != nil || ash.Parted() != nil {
-		t.Errorf("got %+v, %v", ash.Parted(), err)
+	gone := ash.removalBody(elm)
+	ash.applyRosterChange(roster.NewSplit(roster.SplitBody{Circle: gone.Circle, Boxes: []roster.BoxRevision{{Box: gone.Box, Rev: gone.Rev}}}, ash.keeperKey))
+	if err := ash.pollLostBoxes(t.Context()); err != nil || ash.Fork() != nil {
+		t.Errorf("got %+v, %v", ash.Fork(), err)
 	}
 }

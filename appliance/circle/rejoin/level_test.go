@@ -7,40 +7,40 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func TestABoxThatIsTooOldComesHomeOnceItIsUpdated(t *testing.T) {
-	_, ash, elm := parted(t)
-	ash.must(circlestate.Command{SetBox: &circlestate.SetBox{Settings: circlestate.BoxSettings{Reads: 3}}})
-	for _, elm.reads = range []uint64{0, 2} {
-		if err := elm.look(); err != nil {
+func TestRejoin_OutdatedBoxRejoinsAfterUpdate(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
+	ash.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 3}}})
+	for _, elm.formatLevel = range []uint64{0, 2} {
+		if err := elm.poll(); err != nil {
 			t.Fatal(err)
 		}
-		if got := ash.Returns(); len(got) != 1 || !got[0].TooOld || ash.LetIn(t.Context(), elm.id()) == nil {
-			t.Fatalf("reads %d: let in, or not told: %+v", elm.reads, got)
+		if got := ash.PendingRequests(); len(got) != 1 || !got[0].TooOld || ash.Approve(t.Context(), elm.id()) == nil {
+			t.Fatalf("reads %d: let in, or not told: %+v", elm.formatLevel, got)
 		}
-		if o := elm.Outcast(); o == nil || o.TooOld != (elm.reads > 0) { // level 1 knows no such answer
-			t.Errorf("reads %d: outcast %+v", elm.reads, o)
+		if o := elm.Removal(); o == nil || o.TooOld != (elm.formatLevel > 0) { // level 1 knows no such answer
+			t.Errorf("reads %d: outcast %+v", elm.formatLevel, o)
 		}
 	}
-	elm.reads = 3
-	if err := errors.Join(elm.look(), ash.LetIn(t.Context(), elm.id()), elm.look()); err != nil || elm.rejoined == 0 {
-		t.Errorf("updated: replica %d, %v", elm.rejoined, err)
+	elm.formatLevel = 3
+	if err := errors.Join(elm.poll(), ash.Approve(t.Context(), elm.id()), elm.poll()); err != nil || elm.rejoinedAs == 0 {
+		t.Errorf("updated: replica %d, %v", elm.rejoinedAs, err)
 	}
 }
 
-func TestTheSideThatGivesWayIsUpdatedFirst(t *testing.T) {
-	_, ash, elm := parted(t)
+func TestFork_OutdatedSideMergesAfterUpdate(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
 	elm.takeOver(ash)
-	elm.apart = false
-	ash.must(circlestate.Command{SetBox: &circlestate.SetBox{Settings: circlestate.BoxSettings{Reads: 2}}})
-	ash.visit(t.Context()) // finds that they have parted
-	if err := errors.Join(ash.Keep("ash house", ash.keeper), elm.visit(t.Context())); err != nil {
+	elm.partitioned = false
+	ash.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+	ash.pollLostBoxes(t.Context()) // finds that they have parted
+	if err := errors.Join(ash.ChooseSide("ash house", ash.keeperKey), elm.pollLostBoxes(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	if got := ash.Returns(); len(got) != 1 || !got[0].TooOld || ash.roster().Active(elm.id()) || elm.gaveWay != 0 {
+	if got := ash.PendingRequests(); len(got) != 1 || !got[0].TooOld || ash.roster().IsActive(elm.id()) || elm.mergedAs != 0 {
 		t.Fatalf("let in, or not told: %+v", got)
 	}
-	elm.reads = 2
-	if err := errors.Join(elm.visit(t.Context()), elm.visit(t.Context())); err != nil || elm.gaveWay == 0 {
-		t.Errorf("updated: replica %d, %v", elm.gaveWay, err)
+	elm.formatLevel = 2
+	if err := errors.Join(elm.pollLostBoxes(t.Context()), elm.pollLostBoxes(t.Context())); err != nil || elm.mergedAs == 0 {
+		t.Errorf("updated: replica %d, %v", elm.mergedAs, err)
 	}
 }

@@ -12,56 +12,56 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// protocol is open to members and to boxes that left; a stolen box is neither.
-const protocol = "/redhen/home/1"
+// rejoinProtocol is open to members and to boxes that left; a stolen box is neither.
+const rejoinProtocol = "/redhen/home/1"
 
 // Limits of one exchange.
 const (
-	maxCall     = 16 << 10 // bytes
-	maxReply    = 1 << 20
-	maxNews     = 200 // changes in one answer
-	callFor     = 10 * time.Second
-	forgetAfter = time.Minute
-	maxReturns  = 64
+	maxRequestSize        = 16 << 10 // bytes
+	maxResponseSize       = 1 << 20
+	maxChangesPerResponse = 200 // changes in one answer
+	requestTimeout        = 10 * time.Second
+	pendingRequestTTL     = time.Minute
+	maxPendingRequests    = 64
 )
 
-// call asks for what happened behind a chain, and to be admitted again.
-type call struct {
-	Circle ident.CircleID `cbor:"1,keyasint"`
-	Len    int            `cbor:"2,keyasint"` // of the asker's chain
-	Head   [32]byte       `cbor:"3,keyasint"`
-	Admit  []byte         `cbor:"4,keyasint,omitempty"` // roster.Change: an admission by this box, signed by the asker
-	Probe  bool           `cbor:"5,keyasint,omitempty"` // only whether the chains have parted there
-	Pick   *signedPick    `cbor:"6,keyasint,omitempty"` // what was picked of two sides, if something was
-	Reads  uint64         `cbor:"7,keyasint,omitempty"` // the asker's level of formats; 0: the first
+// syncRequest asks for what happened behind a chain, and to be admitted again.
+type syncRequest struct {
+	Circle      ident.CircleID `cbor:"1,keyasint"`
+	ChainLen    int            `cbor:"2,keyasint"` // of the asker's chain
+	Head        [32]byte       `cbor:"3,keyasint"`
+	Admission   []byte         `cbor:"4,keyasint,omitempty"` // roster.Change: an admission by this box, signed by the asker
+	ProbeOnly   bool           `cbor:"5,keyasint,omitempty"` // only whether the chains have parted there
+	Choice      *signedChoice  `cbor:"6,keyasint,omitempty"` // what was picked of two sides, if something was
+	FormatLevel uint64         `cbor:"7,keyasint,omitempty"` // the asker's level of formats; 0: the first
 }
 
-// reply answers it.
-type reply struct {
-	News    [][]byte        `cbor:"1,keyasint,omitempty"` // roster.Change behind Len, in order
-	Head    [32]byte        `cbor:"2,keyasint"`           // of the chain behind News
-	Forked  bool            `cbor:"3,keyasint,omitempty"` // the chains have parted
-	Replica ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the asker's in the circle's shard, when it is a member
-	Boxes   []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members then
-	Waiting bool            `cbor:"6,keyasint,omitempty"` // somebody has to say yes
+// syncResponse answers it.
+type syncResponse struct {
+	Changes          [][]byte        `cbor:"1,keyasint,omitempty"` // roster.Change behind Len, in order
+	Head             [32]byte        `cbor:"2,keyasint"`           // of the chain behind News
+	Forked           bool            `cbor:"3,keyasint,omitempty"` // the chains have parted
+	Replica          ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the asker's in the circle's shard, when it is a member
+	Members          []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members then
+	AwaitingApproval bool            `cbor:"6,keyasint,omitempty"` // somebody has to say yes
 
-	Together bool        `cbor:"7,keyasint,omitempty"` // most of the circle is in touch with the box that answers
-	Pick     *signedPick `cbor:"8,keyasint,omitempty"` // what was picked of two sides, if something was
-	TooOld   bool        `cbor:"9,keyasint,omitempty"` // with Waiting, and only to who said what it reads
+	HasMajority bool          `cbor:"7,keyasint,omitempty"` // most of the circle is in touch with the box that answers
+	Choice      *signedChoice `cbor:"8,keyasint,omitempty"` // what was picked of two sides, if something was
+	TooOld      bool          `cbor:"9,keyasint,omitempty"` // with Waiting, and only to who said what it reads
 }
 
-var errNotForThis = errors.New("of another circle, or of a box that never was in it")
+var errUnknownRequester = errors.New("of another circle, or of a box that never was in it")
 
 // serve answers one call.
-func (h *Home) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
-	var c call
-	err := s.SetDeadline(time.Now().Add(callFor))
+func (h *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+	var c syncRequest
+	err := s.SetDeadline(time.Now().Add(requestTimeout))
 	if err == nil {
-		err = wire.Read(s, maxCall, &c)
+		err = wire.Read(s, maxRequestSize, &c)
 	}
-	var r reply
+	var r syncResponse
 	if err == nil {
-		r, err = h.answer(from, c)
+		r, err = h.handleRequest(from, c)
 	}
 	if err == nil {
 		err = wire.Write(s, r)
@@ -72,48 +72,48 @@ func (h *Home) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	}
 }
 
-func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
-	reads, tooOld := max(c.Reads, 1), false
-	err = h.cfg.Node.Directory(func(v circlestate.View) error {
+func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse, err error) {
+	level, tooOld := max(c.FormatLevel, 1), false
+	err = h.cfg.Node.ViewCircleState(func(v circlestate.View) error {
 		mine := v.Roster()
 		if mine == nil || c.Circle != mine.Circle() {
-			return errNotForThis
+			return errUnknownRequester
 		}
 		box, known := mine.Box(from)
 		if !known || box.Status == roster.StatusStolen {
-			return errNotForThis
+			return errUnknownRequester
 		}
-		tooOld = reads < v.Formats()
-		head, ok := mine.HeadAt(c.Len)
+		tooOld = level < v.StoredLevel()
+		head, ok := mine.HeadAt(c.ChainLen)
 		if !ok || head != c.Head {
 			r.Forked = true
 			return nil
 		}
-		if c.Probe {
+		if c.ProbeOnly {
 			return nil
 		}
-		news := newsFor(v, box, c.Len, reads)
-		for _, n := range news {
-			r.News = append(r.News, roster.Encode(n))
+		changes := changesFor(v, box, c.ChainLen, level)
+		for _, n := range changes {
+			r.Changes = append(r.Changes, roster.Encode(n))
 		}
-		r.Head, _ = mine.HeadAt(c.Len + len(news))
-		if mine.Active(from) && c.Len+len(news) == mine.Len() {
-			r.Replica, r.Boxes = place(v, from)
+		r.Head, _ = mine.HeadAt(c.ChainLen + len(changes))
+		if mine.IsActive(from) && c.ChainLen+len(changes) == mine.Len() {
+			r.Replica, r.Members = replicaAndMembers(v, from)
 		}
 		return nil
 	})
-	if err != nil || r.Forked || c.Probe {
+	if err != nil || r.Forked || c.ProbeOnly {
 		return r, err
 	}
 	// Whoever asks may have gone on by itself: it does not speak for those from before.
-	r.Together, r.Pick = h.cfg.Node.TogetherWithout(from), h.picked()
-	h.hearPick(c.Pick)
-	if r.Replica == 0 && len(r.News) == 0 && len(c.Admit) > 0 {
-		r.Waiting, r.TooOld = true, tooOld && c.Reads > 0
-		if err = h.noteReturn(from, c.Admit, reads, tooOld); err == nil && !tooOld && h.mayReturn() {
-			ctx, end := context.WithTimeout(context.Background(), callFor/2) // who asks is still to hear that it waits
-			defer end()
-			if err := h.LetIn(ctx, from); err != nil {
+	r.HasMajority, r.Choice = h.cfg.Node.HasQuorumWithout(from), h.loadChoice()
+	h.receiveChoice(c.Choice)
+	if r.Replica == 0 && len(r.Changes) == 0 && len(c.Admission) > 0 {
+		r.AwaitingApproval, r.TooOld = true, tooOld && c.FormatLevel > 0
+		if err = h.recordRequest(from, c.Admission, level, tooOld); err == nil && !tooOld && h.isThisSideChosen() {
+			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout/2) // who asks is still to hear that it waits
+			defer cancel()
+			if err := h.Approve(ctx, from); err != nil {
 				h.log.Debug("not let in yet", "box", from.Short(), "err", err)
 			}
 		}
@@ -121,21 +121,21 @@ func (h *Home) answer(from ident.BoxID, c call) (r reply, err error) {
 	return r, err
 }
 
-// newsFor returns the next changes that a box gets. They end before the first that it cannot
+// changesFor returns the next changes that a box gets. They end before the first that it cannot
 // read, at which it would refuse them all; it was put out before that one, or the circle's level
 // had not risen. For a box that has parted they end with the parting.
-func newsFor(v circlestate.View, box roster.Box, from int, reads uint64) []roster.Change {
-	news := v.Changes(uint64(from), maxNews)
-	for i, c := range news {
-		if c.Level() > reads || box.Status == roster.StatusParted && uint64(from+i) >= box.Rev {
-			return news[:i]
+func changesFor(v circlestate.View, box roster.Box, from int, level uint64) []roster.Change {
+	changes := v.RosterChanges(uint64(from), maxChangesPerResponse)
+	for i, c := range changes {
+		if c.Level() > level || box.Status == roster.StatusSplitOff && uint64(from+i) >= box.Rev {
+			return changes[:i]
 		}
 	}
-	return news
+	return changes
 }
 
-// place is where a member stands: its replica of the circle's shard, and who the others are.
-func place(v circlestate.View, box ident.BoxID) (id ident.ReplicaID, boxes []ident.BoxID) {
+// replicaAndMembers is where a member stands: its replica of the circle's shard, and who the others are.
+func replicaAndMembers(v circlestate.View, box ident.BoxID) (id ident.ReplicaID, boxes []ident.BoxID) {
 	p, _ := v.Placement(ident.CircleShard)
 	for _, r := range p.Replicas {
 		if r.Box == box {
@@ -148,8 +148,8 @@ func place(v circlestate.View, box ident.BoxID) (id ident.ReplicaID, boxes []ide
 	return id, boxes
 }
 
-// noteReturn remembers a box that asks to come home, if its admission could stand.
-func (h *Home) noteReturn(from ident.BoxID, encoded []byte, reads uint64, tooOld bool) error {
+// recordRequest remembers a box that asks to come home, if its admission could stand.
+func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, tooOld bool) error {
 	change, err := roster.Decode(encoded)
 	if err != nil {
 		return err
@@ -158,25 +158,25 @@ func (h *Home) noteReturn(from ident.BoxID, encoded []byte, reads uint64, tooOld
 	if err != nil {
 		return err
 	}
-	if body.Box != from || body.Inviter != h.cfg.Key.BoxID() || !change.SignedBy(from.PublicKey()) {
-		return errNotForThis
+	if body.Box != from || body.Inviter != h.cfg.Key.BoxID() || !change.IsSignedBy(from.PublicKey()) {
+		return errUnknownRequester
 	}
 	mine := h.roster()
 	switch box, _ := mine.Box(from); {
-	case box.Status == roster.StatusParted && tooOld:
+	case box.Status == roster.StatusSplitOff && tooOld:
 		return nil // it cannot read that it has parted: it hears that it is out, and nobody is asked
-	case hasLeft(box):
-		return errLeft
+	case hasLeftCircle(box):
+		return errLeftCircle
 	}
 	// One that is too old has signed by a part of the chain, and signs anew when it is updated.
-	if _, _, err := mine.Gather(change); err != nil && (!tooOld || mine.Active(from)) {
+	if _, _, err := mine.MergeSignatures(change); err != nil && (!tooOld || mine.IsActive(from)) {
 		return err
 	}
 	house, _ := mine.House(body.House)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	known, ok := h.returns[from]
-	if !ok && len(h.returns) >= maxReturns {
+	known, ok := h.requests[from]
+	if !ok && len(h.requests) >= maxPendingRequests {
 		return errors.New("too many boxes ask to come home")
 	}
 	now := h.cfg.Now()
@@ -184,6 +184,6 @@ func (h *Home) noteReturn(from ident.BoxID, encoded []byte, reads uint64, tooOld
 		known.Since = now
 		h.log.Info("a box asks to come home", "box", from.Short())
 	}
-	h.returns[from] = Return{Box: from, Name: body.BoxName, House: house.Name, Since: known.Since, TooOld: tooOld, reads: reads, seen: now, change: change}
+	h.requests[from] = Request{Box: from, Name: body.BoxName, House: house.Name, Since: known.Since, TooOld: tooOld, formatLevel: level, lastSeen: now, admission: change}
 	return nil
 }

@@ -11,40 +11,42 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Hearts is those of one person in one album.
-type Hearts struct {
-	talk *Talk
-	who  ident.AccountID
-	name string
+// UserHearts is those of one person in one album.
+type UserHearts struct {
+	reactions *ReactionStore
+	user      ident.AccountID
+	albumName string
 }
 
-// HeartsOf returns those of a person in the album that has a Name.
-func (t *Talk) HeartsOf(who ident.AccountID, name string) Hearts { return Hearts{t, who, name} }
+// HeartsForUser returns those of a person in the album that has a Name.
+func (t *ReactionStore) HeartsForUser(user ident.AccountID, name string) UserHearts {
+	return UserHearts{t, user, name}
+}
 
-// Given returns the files that have one, removed ones too.
-func (h Hearts) Given(ctx context.Context) (map[catalog.NodeID]bool, error) {
-	sp, err := h.talk.albums.InUse(h.who, h.name, circlestate.Look)
+// HeartedFiles returns the files that have one, removed ones too.
+func (h UserHearts) HeartedFiles(ctx context.Context) (map[catalog.NodeID]bool, error) {
+	sp, err := h.reactions.albums.LookupActiveSpace(h.user, h.albumName, circlestate.PermissionView)
 	if err != nil {
 		return nil, err
 	}
 	given := map[catalog.NodeID]bool{}
-	for info, err := range space.New(h.talk.albums.whole(sp, h.who)).Find(ctx, "/"+about, catalog.Query{}) {
+	for info, err := range space.New(h.reactions.albums.fullViewConfig(sp, h.user)).Find(ctx, "/"+reactionsDir, catalog.Query{}) {
 		if err != nil {
-			return given, unlessMissing(err)
+			return given, ignoreNotFound(err)
 		}
-		name, rest, _ := strings.Cut(strings.TrimPrefix(info.Path, "/"+about+"/"), "/")
-		if node, _ := hex.DecodeString(name); len(node) == len(catalog.NodeID{}) && rest == "heart/"+string(h.who) {
+		name, rest, _ := strings.Cut(strings.TrimPrefix(info.Path, "/"+reactionsDir+"/"), "/")
+		if node, _ := hex.DecodeString(name); len(node) == len(catalog.NodeID{}) && rest == "heart/"+string(h.user) {
 			given[catalog.NodeID(node)] = true
 		}
 	}
 	return given, nil
 }
 
-// Give gives one to the file that has a path, or takes it back.
-func (h Hearts) Give(ctx context.Context, path string, heart bool) error {
-	file, err := h.talk.About(ctx, h.who, h.name, path)
+// SetHeart gives one to the file that has a path, or takes it back.
+func (h UserHearts) SetHeart(ctx context.Context, path string, heart bool) error {
+	file, err := h.reactions.ForFile(ctx, h.user, h.albumName, path)
 	if err != nil {
 		return err
 	}
-	return file.Heart(ctx, heart)
+	return file.SetHeart(ctx, heart)
 }

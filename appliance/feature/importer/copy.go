@@ -16,63 +16,63 @@ import (
 )
 
 // Several files are under way at once, for each waits for the other houses: so many that hold
-// manifest.InFlight chunks, or smallOnes in the place of each.
+// manifest.MaxChunksInFlight chunks, or smallFilesPerSlot in the place of each.
 const (
-	copiers   = 4
-	smallOnes = 16
-	smallSize = 256 << 10
+	maxParallelCopies = 4
+	smallFilesPerSlot = 16
+	maxSmallFileBytes = 256 << 10
 )
 
 // Copy brings in what waits, the newest first. What cannot be read is named, and passed over.
-// After an error, such as space.ErrFull or ErrGone, it may be called again. cfg is as for Look,
+// After an error, such as space.ErrFull or ErrSourceGone, it may be called again. cfg is as for Look,
 // but its Source may have been opened anew.
 func (p *Plan) Copy(ctx context.Context, cfg Config) error {
-	cfg.validate()
-	c := &copying{Config: cfg, Plan: p}
-	p.Lacks, p.wanted = 0, 0
-	err := c.all(ctx)
+	cfg.applyDefaults()
+	c := &copier{Config: cfg, Plan: p}
+	p.ShortfallBytes, p.requiredBytes = 0, 0
+	err := c.copyAll(ctx)
 	if errors.Is(err, space.ErrFull) {
-		err = cmp.Or(p.measure(ctx, cfg), err)
-		p.Lacks = max(p.Lacks, 1)
-		cfg.Tell(p.Tally)
+		err = cmp.Or(p.computeShortfall(ctx, cfg), err)
+		p.ShortfallBytes = max(p.ShortfallBytes, 1)
+		cfg.OnProgress(p.Stats)
 	}
 	return cmp.Or(ctx.Err(), err)
 }
 
-// Wanted is how many bytes of room Copy needs to get any further, after space.ErrFull.
-func (p *Plan) Wanted() int64 { return p.wanted }
+// RequiredSpace is how many bytes of room Copy needs to get any further, after space.ErrFull.
+func (p *Plan) RequiredSpace() int64 { return p.requiredBytes }
 
-type copying struct {
+type copier struct {
 	Config
 	mu sync.Mutex // guards the Plan
 	*Plan
 }
 
-// all copies in rounds, so that no older file takes the last room from a newer one.
-func (c *copying) all(ctx context.Context) error {
-	for c.Work() {
-		room, err := c.Store.Room(ctx)
+// copyAll copies in rounds, so that no older file takes the last room from a newer one.
+func (c *copier) copyAll(ctx context.Context) error {
+	for c.HasWork() {
+		freeBytes, err := c.Store.FreeSpace(ctx)
 		if err != nil {
 			return err
 		}
-		before := c.Came
-		c.wanted = 0
+		before := c.Imported
+		c.requiredBytes = 0
 		// Files under way count twice for a moment, so a round that got somewhere is followed by another.
-		if err := c.round(ctx, c.fitting(room)); err != nil && (!errors.Is(err, space.ErrFull) || c.Came == before) {
+		if err := c.copyBatch(ctx, c.nextBatch(freeBytes)); err != nil && (!errors.Is(err, space.ErrFull) || c.Imported == before) {
 			return err
 		}
 	}
 	return nil
 }
 
-// fitting returns the newest items with work that fit into the room, and at least one.
-func (c *copying) fitting(room int64) (items []*item) {
+// nextBatch returns the newest items with work that fit into the room, and at least one.
+func (c *copier) nextBatch(freeBytes int64) (items []*mediaItem) {
 	for _, it := range c.items {
-		if it.state != waits && !it.gains {
+		if it.state != statePending && !it.needsMetadata {
 			continue
 		}
-		if it.state == waits && !c.shares(it) {
-			if room -= it.Size; room < 0 && len(items) > 0 {
+		if it.state == statePending && !c.isContentStored(it) {
+			if freeBytes -= it.Size; freeBytes < 0 && len(items) > 0 {
 				break
 			}
 		}
@@ -81,82 +81,82 @@ func (c *copying) fitting(room int64) (items []*item) {
 	return items
 }
 
-func (c *copying) round(ctx context.Context, items []*item) error {
-	group, going := errgroup.WithContext(ctx)
-	memory := semaphore.NewWeighted(copiers * smallOnes)
+func (c *copier) copyBatch(ctx context.Context, items []*mediaItem) error {
+	group, groupCtx := errgroup.WithContext(ctx)
+	memory := semaphore.NewWeighted(maxParallelCopies * smallFilesPerSlot)
 	for _, it := range items {
-		weight := int64(smallOnes)
-		if it.Size <= smallSize {
+		weight := int64(smallFilesPerSlot)
+		if it.Size <= maxSmallFileBytes {
 			weight = 1
 		}
-		if memory.Acquire(going, weight) != nil {
+		if memory.Acquire(groupCtx, weight) != nil {
 			break
 		}
 		group.Go(func() error {
 			defer memory.Release(weight)
 			switch {
-			case going.Err() != nil:
+			case groupCtx.Err() != nil:
 				return nil
-			case it.gains:
-				return c.complete(ctx, it)
+			case it.needsMetadata:
+				return c.updateMetadata(ctx, it)
 			}
-			return c.one(ctx, it) // what is under way ends, whatever becomes of the others
+			return c.copyItem(ctx, it) // what is under way ends, whatever becomes of the others
 		})
 	}
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
-func (c *copying) one(ctx context.Context, it *item) error {
-	var stored error
-	unread := c.reading(it, func(r *sourcefs.Reader) error {
-		stored = c.Store.Put(ctx, c.arrival(it), r.Whole())
+func (c *copier) copyItem(ctx context.Context, it *mediaItem) error {
+	var storeErr error
+	readErr := c.withReader(it, func(r *sourcefs.Reader) error {
+		storeErr = c.Store.Put(ctx, c.incomingFile(it), r.FullContent())
 		return r.Err()
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case unread != nil:
-		if err := cmp.Or(ctx.Err(), c.miss(c.Config, it.Path, unread)); err != nil {
+	case readErr != nil:
+		if err := cmp.Or(ctx.Err(), c.recordSkipped(c.Config, it.Path, readErr)); err != nil {
 			return err
 		}
-		it.state = dropped
-	case stored != nil:
-		c.wanted = max(c.wanted, it.Size)
-		return stored
+		it.state = stateDropped
+	case storeErr != nil:
+		c.requiredBytes = max(c.requiredBytes, it.Size)
+		return storeErr
 	default:
-		it.state, c.Came, c.CameBytes = came, c.Came+1, c.CameBytes+it.Size
+		it.state, c.Imported, c.ImportedBytes = stateImported, c.Imported+1, c.ImportedBytes+it.Size
 	}
-	c.Waits, c.WaitBytes = c.Waits-1, c.WaitBytes-it.Size
-	c.Tell(c.Tally)
+	c.Pending, c.PendingBytes = c.Pending-1, c.PendingBytes-it.Size
+	c.OnProgress(c.Stats)
 	return nil
 }
 
 // Bounds of what is kept with a photo.
-const maxAlbums, maxTitle, maxFolder = 40, 200, 1000
+const maxAlbums, maxAlbumTitleBytes, maxSourceFolderBytes = 40, 200, 1000
 
-// noted returns the item with what only the export tells of it.
-func (it *item) noted() Arrival {
-	a := Arrival{Path: it.at, Size: it.Size, Favourite: it.note.Favourite, Caption: it.note.Caption}
-	for _, title := range it.note.Albums[:min(len(it.note.Albums), maxAlbums)] {
-		a.Albums = append(a.Albums, strings.ToValidUTF8(title[:min(len(title), maxTitle)], ""))
+// sidecarMetadata returns the item with what only the export tells of it.
+func (it *mediaItem) sidecarMetadata() IncomingFile {
+	a := IncomingFile{Path: it.destPath, Size: it.Size, Favourite: it.metadata.Favourite, Caption: it.metadata.Caption}
+	for _, title := range it.metadata.Albums[:min(len(it.metadata.Albums), maxAlbums)] {
+		a.Albums = append(a.Albums, strings.ToValidUTF8(title[:min(len(title), maxAlbumTitleBytes)], ""))
 	}
-	if it.said {
-		a.Taken = it.when
+	if it.isDateExternal {
+		a.TakenAt = it.takenAt
 	}
 	return a
 }
 
-func (c *copying) arrival(it *item) Arrival {
-	a := it.noted()
-	a.ModTime, a.From, a.Shared = it.ModTime, c.Tally.ID, c.shares(it)
-	if w := it.when; !w.IsZero() && (it.Zip() != "" || !it.note.Taken.IsZero()) { // in an export the time is that of the packing
+func (c *copier) incomingFile(it *mediaItem) IncomingFile {
+	a := it.sidecarMetadata()
+	a.ModTime, a.ImportID, a.IsContentStored = it.ModTime, c.Stats.ID, c.isContentStored(it)
+	if w := it.takenAt; !w.IsZero() && (it.ZipPath() != "" || !it.metadata.TakenAt.IsZero()) { // in an export the time is that of the packing
 		a.ModTime = time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), 0, c.Zone)
 	}
-	if !space.CanKeep(a.ModTime) {
+	if !space.IsValidFileTime(a.ModTime) {
 		a.ModTime = time.Time{}
 	}
-	if folder := it.Folder(); it.note.Taken.IsZero() && folder != "." {
-		a.Folder = strings.ToValidUTF8(folder[max(0, len(folder)-maxFolder):], "")
+	if folder := it.Folder(); it.metadata.TakenAt.IsZero() && folder != "." {
+		a.SourceFolder = strings.ToValidUTF8(folder[max(0, len(folder)-maxSourceFolderBytes):], "")
 	}
 	return a
 }

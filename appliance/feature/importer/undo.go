@@ -12,8 +12,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// Undone says what became of the files of an import.
-type Undone struct {
+// UndoResult says what became of the files of an import.
+type UndoResult struct {
 	// Removed can come back like all that is removed.
 	Removed int `json:"removed"`
 	// Changed have other bytes by now, and stay.
@@ -23,25 +23,25 @@ type Undone struct {
 // Undo removes what came with an import, wherever it was moved, then its report, and the folders
 // of months and years that are empty by that. What was here before stays, and so do copies
 // that were made since. It may be begun again. tell hears of each file, and may be nil.
-func (f *Files) Undo(ctx context.Context, id ID, tell func(Undone)) (done Undone, _ error) {
-	files, changed, err := f.cameWith(ctx, id)
+func (f *SpaceStore) Undo(ctx context.Context, id ID, onProgress func(UndoResult)) (done UndoResult, _ error) {
+	files, changed, err := f.findImportedFiles(ctx, id)
 	if err != nil {
 		return done, err
 	}
 	done.Changed = changed
 	var mu sync.Mutex // guards done
-	group, going := errgroup.WithContext(ctx)
-	group.SetLimit(copiers * smallOnes)
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(maxParallelCopies * smallFilesPerSlot)
 	for _, i := range files {
 		group.Go(func() error {
-			gone, err := f.remove(going, i)
+			deleted, err := f.removeIfUnchanged(groupCtx, i)
 			mu.Lock()
 			defer mu.Unlock()
-			if gone {
+			if deleted {
 				done.Removed++
 			}
-			if tell != nil {
-				tell(done)
+			if onProgress != nil {
+				onProgress(done)
 			}
 			return err
 		})
@@ -49,15 +49,15 @@ func (f *Files) Undo(ctx context.Context, id ID, tell func(Undone)) (done Undone
 	if err := group.Wait(); err != nil {
 		return done, err
 	}
-	return done, f.tidy(ctx, id, files)
+	return done, f.cleanUpAfterUndo(ctx, id, files)
 }
 
-// cameWith returns the files that have the mark of an import and the bytes that it names. A copy
+// findImportedFiles returns the files that have the mark of an import and the bytes that it names. A copy
 // has both, too: the oldest is the one that came.
-func (f *Files) cameWith(ctx context.Context, id ID) (files []space.Info, changed int, _ error) {
+func (f *SpaceStore) findImportedFiles(ctx context.Context, id ID) (files []space.Info, changed int, _ error) {
 	oldest := map[string]space.Info{}
-	err := f.walk(ctx, "/", func(i space.Info) {
-		from, sum := brought(i)
+	err := f.walkFiles(ctx, "/", func(i space.Info) {
+		from, sum := parseImportMarker(i)
 		if first, ok := oldest[sum]; from == id && id != "" && (!ok || i.Created.Before(first.Created)) {
 			i.Props = nil
 			oldest[sum] = i
@@ -71,7 +71,7 @@ func (f *Files) cameWith(ctx context.Context, id ID) (files []space.Info, change
 		switch {
 		case err != nil:
 			return nil, 0, err
-		case sumOf(now) == sum:
+		case shortChecksum(now) == sum:
 			files = append(files, i)
 		default:
 			changed++
@@ -80,8 +80,8 @@ func (f *Files) cameWith(ctx context.Context, id ID) (files []space.Info, change
 	return files, changed, nil
 }
 
-// remove removes a file or folder if it is as it was.
-func (f *Files) remove(ctx context.Context, i space.Info) (gone bool, _ error) {
+// removeIfUnchanged removes a file or folder if it is as it was.
+func (f *SpaceStore) removeIfUnchanged(ctx context.Context, i space.Info) (deleted bool, _ error) {
 	var opt space.WriteOptions
 	if tag := i.ETag(); tag != "" {
 		opt.IfMatch = []string{tag}
@@ -93,37 +93,37 @@ func (f *Files) remove(ctx context.Context, i space.Info) (gone bool, _ error) {
 	return err == nil, err
 }
 
-func (f *Files) tidy(ctx context.Context, id ID, removed []space.Info) error {
+func (f *SpaceStore) cleanUpAfterUndo(ctx context.Context, id ID, removed []space.Info) error {
 	folders := map[string]bool{}
 	for _, i := range removed {
-		if inMonth.MatchString(i.Path) {
+		if monthFolderPattern.MatchString(i.Path) {
 			month, _ := space.Split(i.Path)
 			year, _ := space.Split(month)
 			folders[month], folders[year] = true, true
 		}
 	}
 	for _, dir := range slices.Backward(slices.Sorted(maps.Keys(folders))) {
-		if err := f.removeEmpty(ctx, dir); err != nil {
+		if err := f.removeDirIfEmpty(ctx, dir); err != nil {
 			return err
 		}
 	}
-	reports, err := f.Imports(ctx)
+	reports, err := f.ListImports(ctx)
 	for _, r := range reports {
 		if r.ID == id && err == nil {
-			_, err = f.remove(ctx, r.Report)
+			_, err = f.removeIfUnchanged(ctx, r.ReportFile)
 		}
 	}
 	return err
 }
 
-func (f *Files) removeEmpty(ctx context.Context, dir string) error {
+func (f *SpaceStore) removeDirIfEmpty(ctx context.Context, dir string) error {
 	info, err := f.fs.Stat(ctx, dir)
 	var list []space.Info
 	if err == nil {
 		list, err = f.fs.List(ctx, dir)
 	}
 	if err == nil && len(list) == 0 {
-		_, err = f.remove(ctx, info)
+		_, err = f.removeIfUnchanged(ctx, info)
 	}
 	if errors.Is(err, space.ErrNotFound) {
 		return nil

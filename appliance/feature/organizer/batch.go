@@ -24,92 +24,92 @@ import (
 // which of them share a UID. A second pass parses about batchSize bytes of them at a time.
 
 const (
-	batchSize     = 1 << 20
-	maxBatchLines = 400_000 // more than batchSize bytes can have
-	maxEntries    = 200_000 // of one file
-	maxSample     = 32 << 10
+	batchSize         = 1 << 20
+	maxBatchLines     = 400_000 // more than batchSize bytes can have
+	maxEntriesPerFile = 200_000 // of one file
+	maxSampleBytes    = 32 << 10
 )
 
-// span is a part of a file that begins with the BEGIN line of an entry, a time zone or a calendar.
-type span struct{ at, size int64 }
+// byteRange is a part of a file that begins with the BEGIN line of an entry, a time zone or a calendar.
+type byteRange struct{ offset, size int64 }
 
 // exportIndex is the result of the first pass.
 type exportIndex struct {
-	file   *spooled
-	header []contentline.Prop           // of the first calendar
-	zones  map[string]*contentline.Part // by TZID
-	groups [][]span                     // the entries of each UID
-	group  map[string]int               // by a hash of the UID
-	open   bool                         // the last calendar has no END
-	// sample has lines that are not UTF-8, from all over the file, so that each batch is decoded alike.
-	sample []byte
-	shared int64 // bytes of header and zones
+	file         *spoolFile
+	header       []contentline.Property            // of the first calendar
+	zones        map[string]*contentline.Component // by TZID
+	groups       [][]byteRange                     // the entries of each UID
+	groupByUID   map[string]int                    // by a hash of the UID
+	unterminated bool                              // the last calendar has no END
+	// charsetSample has lines that are not UTF-8, from all over the file, so that each batch is decoded alike.
+	charsetSample []byte
+	sharedBytes   int64 // bytes of header and zones
 }
 
-// batches yields the contents of a file that is no zip. An error ends it.
-func (o *Organizer) batches(ctx context.Context, file *spooled) iter.Seq2[export, error] {
-	return func(yield func(export, error) bool) {
+// readBatches yields the contents of a file that is no zip. An error ends it.
+func (o *Organizer) readBatches(ctx context.Context, file *spoolFile) iter.Seq2[exportBatch, error] {
+	return func(yield func(exportBatch, error) bool) {
 		if file.size <= batchSize {
-			text, err := file.read(ctx, nil, span{0, file.size})
-			e := export{}
+			text, err := file.appendRanges(ctx, nil, byteRange{0, file.size})
+			e := exportBatch{}
 			if err == nil {
-				e, err = readExport(text)
+				e, err = parseExport(text)
 			}
 			yield(e, err)
 			return
 		}
-		file, err := o.narrowed(file)
+		file, err := o.transcodeUTF16(file)
 		if err != nil {
-			yield(export{}, err)
+			yield(exportBatch{}, err)
 			return
 		}
 		defer file.Close()
-		x := &exportIndex{file: file, zones: map[string]*contentline.Part{}, group: map[string]int{}}
+		x := &exportIndex{file: file, zones: map[string]*contentline.Component{}, groupByUID: map[string]int{}}
 		if err := x.build(ctx); err != nil {
-			yield(export{}, err)
+			yield(exportBatch{}, err)
 			return
 		}
 		for len(x.groups) > 0 {
-			if e, err := x.next(ctx); !yield(e, err) || err != nil {
+			if e, err := x.nextBatch(ctx); !yield(e, err) || err != nil {
 				return
 			}
 		}
 	}
 }
 
-// narrowed returns a UTF-16 file as UTF-8, and any other as it is.
-func (o *Organizer) narrowed(file *spooled) (*spooled, error) {
-	head := file.head()
+// transcodeUTF16 returns a UTF-16 file as UTF-8, and any other as it is.
+func (o *Organizer) transcodeUTF16(file *spoolFile) (*spoolFile, error) {
+	head := file.firstBytes()
 	zero := bytes.IndexByte(head[:16], 0)
 	if zero < 0 {
 		return file, nil
 	}
 	order := map[int]unicode.Endianness{0: unicode.BigEndian, 1: unicode.LittleEndian}[zero%2]
-	return o.spool(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(io.NewSectionReader(file, 0, file.size)))
+	return o.spoolToDisk(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(io.NewSectionReader(file, 0, file.size)))
 }
 
-// read appends spans to a text, each on lines of its own.
-func (s *spooled) read(ctx context.Context, text []byte, spans ...span) ([]byte, error) {
-	size := int64(len(text)) + sizeOf(spans)
-	if err := budget.Reserve(ctx, budget.ForText(size)); err != nil {
+// appendRanges appends spans to a text, each on lines of its own.
+func (s *spoolFile) appendRanges(ctx context.Context, text []byte, ranges ...byteRange) ([]byte, error) {
+	size := int64(len(text)) + totalSize(ranges)
+	if err := budget.Reserve(ctx, budget.EstimateParseMemory(size)); err != nil {
 		return nil, err
 	}
-	text = slices.Grow(text, int(size)-len(text)+len(spans))
-	for i, sp := range spans {
+	text = slices.Grow(text, int(size)-len(text)+len(ranges))
+	for i, sp := range ranges {
 		if i > 0 {
 			text = append(text, '\n')
 		}
 		at := len(text)
 		text = text[:at+int(sp.size)]
-		if _, err := s.ReadAt(text[at:], sp.at); err != nil {
+		if _, err := s.ReadAt(text[at:], sp.offset); err != nil {
 			return nil, err
 		}
 	}
 	return text, nil
 }
 
-func sizeOf(spans []span) (size int64) {
-	for _, s := range spans {
+func totalSize(ranges []byteRange) (size int64) {
+	for _, s := range ranges {
 		size += s.size
 	}
 	return size
@@ -123,29 +123,29 @@ func (x *exportIndex) build(ctx context.Context) error {
 	begin, agent := int64(-1), false
 	for lines.Scan() {
 		line := bytes.TrimPrefix(bytes.TrimSpace(lines.Bytes()), []byte("\ufeff"))
-		if beginsSpan(line) && !agent {
-			if count++; count > maxEntries {
-				return TooLarge
+		if isComponentBegin(line) && !agent {
+			if count++; count > maxEntriesPerFile {
+				return ReasonTooLarge
 			}
-			if err := x.add(ctx, begin, at); err != nil {
+			if err := x.indexRange(ctx, begin, at); err != nil {
 				return err
 			}
 			begin = at
 		}
 		if len(line) > 0 {
 			agent = bytes.EqualFold(line, []byte("AGENT:")) // a card inside a card follows (vCard 2.1)
-			x.open = bytes.EqualFold(line, []byte("BEGIN:VCALENDAR")) || x.open && !bytes.EqualFold(line, []byte("END:VCALENDAR"))
+			x.unterminated = bytes.EqualFold(line, []byte("BEGIN:VCALENDAR")) || x.unterminated && !bytes.EqualFold(line, []byte("END:VCALENDAR"))
 		}
-		if len(x.sample) < maxSample && len(line) < 1000 && !utf8.Valid(line) {
-			x.sample = fmt.Appendf(x.sample, "X-SAMPLE:%s\n", line)
+		if len(x.charsetSample) < maxSampleBytes && len(line) < 1000 && !utf8.Valid(line) {
+			x.charsetSample = fmt.Appendf(x.charsetSample, "X-SAMPLE:%s\n", line)
 		}
 		at += int64(len(lines.Bytes()))
 	}
-	if err := cmp.Or(lines.Err(), x.add(ctx, begin, at)); err != nil {
+	if err := cmp.Or(lines.Err(), x.indexRange(ctx, begin, at)); err != nil {
 		return err
 	}
 	if count == 0 {
-		return whatElse(x.file.head())
+		return classifyRejectedFile(x.file.firstBytes())
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func splitLines(data []byte, atEOF bool) (advance int, line []byte, _ error) {
 	return end, data[:end], nil
 }
 
-func beginsSpan(line []byte) bool {
+func isComponentBegin(line []byte) bool {
 	if len(line) > len("BEGIN: VCALENDAR") || len(line) < len("BEGIN:") || !bytes.EqualFold(line[:len("BEGIN:")], []byte("BEGIN:")) {
 		return false
 	}
@@ -174,17 +174,17 @@ func beginsSpan(line []byte) bool {
 	return slices.Contains([]string{"VCALENDAR", "VTIMEZONE", "VEVENT", "VTODO", "VJOURNAL", "VCARD"}, name)
 }
 
-// add notes the span from begin to end; a negative begin means none.
-func (x *exportIndex) add(ctx context.Context, begin, end int64) error {
+// indexRange notes the span from begin to end; a negative begin means none.
+func (x *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 	if begin < 0 {
 		return nil
 	}
-	sp := span{begin, end - begin}
-	text, err := x.file.read(ctx, nil, span{sp.at, min(sp.size, batchSize)}) // UIDs come before attachments
+	sp := byteRange{begin, end - begin}
+	text, err := x.file.appendRanges(ctx, nil, byteRange{sp.offset, min(sp.size, batchSize)}) // UIDs come before attachments
 	if err != nil {
 		return err
 	}
-	parts, _ := contentline.Read(text, maxBatchLines) // it cannot have more lines
+	parts, _ := contentline.Parse(text, maxBatchLines) // it cannot have more lines
 	if len(parts) == 0 {
 		return nil
 	}
@@ -192,48 +192,48 @@ func (x *exportIndex) add(ctx context.Context, begin, end int64) error {
 	case p.Name == "VCALENDAR" && x.header == nil && sp.size < batchSize:
 		x.header = p.Props
 	case p.Name == "VTIMEZONE" && x.zones[p.Get("TZID").Text()] == nil:
-		if x.shared += sp.size; x.shared > batchSize {
-			return TooLarge
+		if x.sharedBytes += sp.size; x.sharedBytes > batchSize {
+			return ReasonTooLarge
 		}
 		x.zones[p.Get("TZID").Text()] = p
 	case p.Name != "VCALENDAR" && p.Name != "VTIMEZONE":
-		key := contentline.Hash(cmp.Or(p.Get("UID").Text(), p.Sum()))
-		if _, known := x.group[key]; !known {
-			x.group[key], x.groups = len(x.groups), append(x.groups, nil)
+		key := contentline.HashLines(cmp.Or(p.Get("UID").Text(), p.ContentHash()))
+		if _, known := x.groupByUID[key]; !known {
+			x.groupByUID[key], x.groups = len(x.groups), append(x.groups, nil)
 		}
-		x.groups[x.group[key]] = append(x.groups[x.group[key]], sp)
+		x.groups[x.groupByUID[key]] = append(x.groups[x.groupByUID[key]], sp)
 	}
 	return ctx.Err()
 }
 
-// next parses the next batch. A group that is larger than a batch is one by itself.
-func (x *exportIndex) next(ctx context.Context) (e export, err error) {
-	spans, size := slices.Clone(x.groups[0]), sizeOf(x.groups[0])
-	for x.groups = x.groups[1:]; len(x.groups) > 0 && size+sizeOf(x.groups[0]) <= batchSize; x.groups = x.groups[1:] {
-		spans, size = append(spans, x.groups[0]...), size+sizeOf(x.groups[0])
+// nextBatch parses the next batch. A group that is larger than a batch is one by itself.
+func (x *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error) {
+	ranges, size := slices.Clone(x.groups[0]), totalSize(x.groups[0])
+	for x.groups = x.groups[1:]; len(x.groups) > 0 && size+totalSize(x.groups[0]) <= batchSize; x.groups = x.groups[1:] {
+		ranges, size = append(ranges, x.groups[0]...), size+totalSize(x.groups[0])
 	}
-	if size > MaxItem {
-		return x.oversized(ctx, spans[0])
+	if size > MaxItemBytes {
+		return x.oversizedBatch(ctx, ranges[0])
 	}
-	text, err := x.file.read(ctx, slices.Clip(x.sample), spans...)
+	text, err := x.file.appendRanges(ctx, slices.Clip(x.charsetSample), ranges...)
 	if err != nil {
 		return e, err
 	}
-	if e, err = readExport(text); errors.Is(err, TooLarge) {
-		return x.oversized(ctx, spans[0])
+	if e, err = parseExport(text); errors.Is(err, ReasonTooLarge) {
+		return x.oversizedBatch(ctx, ranges[0])
 	}
 	for _, c := range e.calendars {
-		c.Props, c.Cut = x.header, x.open && len(x.groups) == 0
-		c.Parts = append(slices.Collect(maps.Values(x.zones)), c.Parts...)
+		c.Props, c.Truncated = x.header, x.unterminated && len(x.groups) == 0
+		c.Children = append(slices.Collect(maps.Values(x.zones)), c.Children...)
 	}
 	return e, err
 }
 
-func (x *exportIndex) oversized(ctx context.Context, first span) (export, error) {
-	text, err := x.file.read(ctx, nil, span{first.at, min(first.size, maxSample)})
+func (x *exportIndex) oversizedBatch(ctx context.Context, first byteRange) (exportBatch, error) {
+	text, err := x.file.appendRanges(ctx, nil, byteRange{first.offset, min(first.size, maxSampleBytes)})
 	title := ""
-	if parts, _ := contentline.Read(text, maxBatchLines); len(parts) > 0 {
+	if parts, _ := contentline.Parse(text, maxBatchLines); len(parts) > 0 {
 		title = cmp.Or(parts[0].Get("SUMMARY").Text(), parts[0].Get("FN").Text())
 	}
-	return export{oversized: &title}, err
+	return exportBatch{oversizedTitle: &title}, err
 }

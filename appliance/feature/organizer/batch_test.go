@@ -14,8 +14,8 @@ import (
 	"redhen/appliance/feature/organizer/ical"
 )
 
-// entriesOf returns each event with its exceptions and zones, and each card, as text.
-func entriesOf(o *Organizer, e export) (all []string) {
+// serializeEntries returns each event with its exceptions and zones, and each card, as text.
+func serializeEntries(o *Organizer, e exportBatch) (all []string) {
 	for _, p := range ical.Split(e.calendars, &o.zones) {
 		if p.Err == nil {
 			all = append(all, string(p.Calendar.Bytes()))
@@ -27,18 +27,18 @@ func entriesOf(o *Organizer, e export) (all []string) {
 	return all
 }
 
-// inBatches reads a file as an import does.
-func inBatches(t *testing.T, o *Organizer, file []byte) (all []string, batches int, _ error) {
-	spooled, err := o.spool(bytes.NewReader(file))
+// readEntriesInBatches reads a file as an import does.
+func readEntriesInBatches(t *testing.T, o *Organizer, file []byte) (all []string, batches int, _ error) {
+	spooled, err := o.spoolToDisk(bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer spooled.Close()
-	for e, err := range o.batches(t.Context(), spooled) {
+	for e, err := range o.readBatches(t.Context(), spooled) {
 		if err != nil {
 			return nil, 0, err
 		}
-		all, batches = append(all, entriesOf(o, e)...), batches+1
+		all, batches = append(all, serializeEntries(o, e)...), batches+1
 	}
 	slices.Sort(all)
 	return all, batches, nil
@@ -59,8 +59,8 @@ func largeExport() string {
 
 func TestBatches_MatchTheWholeFile(t *testing.T) {
 	o, text := New(), largeExport()
-	whole, err := readExport([]byte(text))
-	want := slices.Sorted(slices.Values(entriesOf(o, whole)))
+	whole, err := parseExport([]byte(text))
+	want := slices.Sorted(slices.Values(serializeEntries(o, whole)))
 	if err != nil || len(want) != 1501 {
 		t.Fatalf("%d entries, %v", len(want), err)
 	}
@@ -70,7 +70,7 @@ func TestBatches_MatchTheWholeFile(t *testing.T) {
 		"clean": text, "BOM": "\ufeff" + text, "LF": strings.ReplaceAll(text, "\r", ""), "CR": strings.ReplaceAll(text, "\n", ""),
 		"UTF-16": utf16, "Windows-1252": windows, "joined": strings.Replace(text, "END:VCALENDAR\r\n", "END:VCALENDAR", 1),
 	} {
-		if got, batches, err := inBatches(t, o, []byte(file)); err != nil || batches < 2 || !slices.Equal(got, want) {
+		if got, batches, err := readEntriesInBatches(t, o, []byte(file)); err != nil || batches < 2 || !slices.Equal(got, want) {
 			t.Errorf("%s: %d entries in %d batches differ from the %d of the whole file: %v", name, len(got), batches, len(want), err)
 		}
 	}
@@ -81,8 +81,8 @@ func FuzzBatches(f *testing.F) {
 	f.Add("\xff\xfeB\x00E\x00")
 	padding := strings.Repeat(" ", batchSize) + "\nBEGIN:VCARD\nFN:last\nEND:VCARD\n"
 	f.Fuzz(func(t *testing.T, text string) {
-		_, _, err := inBatches(t, New(), []byte(text+padding))
-		if _, named := errors.AsType[Cause](err); err != nil && !named {
+		_, _, err := readEntriesInBatches(t, New(), []byte(text+padding))
+		if _, named := errors.AsType[RejectReason](err); err != nil && !named {
 			t.Errorf("an error that names no cause: %v", err)
 		}
 	})

@@ -14,37 +14,37 @@ import (
 	"redhen/provision/text/collation"
 )
 
-// Kind tells calendars from address books. It is the name of the folder that they are in.
-type Kind string
+// CollectionKind tells calendars from address books. It is the name of the folder that they are in.
+type CollectionKind string
 
 // The kinds.
 const (
-	Calendar Kind = "Calendars"
-	Book     Kind = "Contacts"
+	KindCalendar    CollectionKind = "Calendars"
+	KindAddressBook CollectionKind = "Contacts"
 )
 
-// Ending is that of the kind's files.
-func (k Kind) Ending() string {
-	if k == Book {
+// FileExtension is that of the kind's files.
+func (k CollectionKind) FileExtension() string {
+	if k == KindAddressBook {
 		return ".vcf"
 	}
 	return ".ics"
 }
 
-// Personal is the name of the collection that everybody has at first, in every language:
+// DefaultCollectionName is the name of the collection that everybody has at first, in every language:
 // two houses that make it at once make the same.
-const Personal = "Personal"
+const DefaultCollectionName = "Personal"
 
 // The stored properties of a collection that have a meaning here; their values are plain text.
 const (
-	TitleProp  = "organizer.title"
-	ColourProp = "organizer.colour" // "#RRGGBB" or "#RRGGBBAA"
-	OrderProp  = "organizer.order"  // a number; the lowest comes first
+	TitleProp     = "organizer.title"
+	ColourProp    = "organizer.colour" // "#RRGGBB" or "#RRGGBBAA"
+	SortOrderProp = "organizer.order"  // a number; the lowest comes first
 )
 
 // Collection is a calendar or an address book.
 type Collection struct {
-	Kind Kind
+	Kind CollectionKind
 	// Name is that of its folder, Path where that is. Apps choose names that nobody wants to read.
 	Name, Path string
 	// Title is what people call it.
@@ -54,25 +54,25 @@ type Collection struct {
 	// Props are its stored properties.
 	Props map[string][]byte
 
-	order int
-	etag  string
+	sortOrder int
+	etag      string
 }
 
-func collectionOf(kind Kind, info space.Info) Collection {
-	order, err := strconv.Atoi(string(info.Props[OrderProp]))
+func collectionFromInfo(kind CollectionKind, info space.Info) Collection {
+	order, err := strconv.Atoi(string(info.Props[SortOrderProp]))
 	if err != nil {
 		order = math.MaxInt
 	}
 	return Collection{Kind: kind, Name: info.Name, Path: info.Path, Title: cmp.Or(string(info.Props[TitleProp]), info.Name),
-		Colour: colourOf(info), Props: info.Props, order: order, etag: info.ETag()}
+		Colour: collectionColour(info), Props: info.Props, sortOrder: order, etag: info.ETag()}
 }
 
-// colourOf returns the stored colour, or else one that follows from the name.
-func colourOf(info space.Info) string {
+// collectionColour returns the stored colour, or else one that follows from the name.
+func collectionColour(info space.Info) string {
 	if c := string(info.Props[ColourProp]); len(c) >= 7 && c[0] == '#' && strings.Trim(c[1:7], "0123456789abcdefABCDEF") == "" {
 		return c[:7]
 	}
-	if info.Name == Personal {
+	if info.Name == DefaultCollectionName {
 		return "#B5402A"
 	}
 	h := fnv.New32a()
@@ -81,57 +81,57 @@ func colourOf(info space.Info) string {
 	return colours[h.Sum32()%uint32(len(colours))]
 }
 
-// Home returns the folder that the collections of a kind are in, and makes it if need be.
-func (o *Organizer) Home(ctx context.Context, files *space.FS, kind Kind) (space.Info, error) {
-	top, err := files.ArriveFolder(ctx, "/"+string(kind))
+// EnsureHomeFolder returns the folder that the collections of a kind are in, and makes it if need be.
+func (o *Organizer) EnsureHomeFolder(ctx context.Context, files *space.FS, kind CollectionKind) (space.Info, error) {
+	homeDir, err := files.EnsureFolder(ctx, "/"+string(kind))
 	if err != nil {
 		return space.Info{}, err
 	}
-	return files.Stat(ctx, top)
+	return files.Stat(ctx, homeDir)
 }
 
 // Collections returns the calendars or the address books, in the order that the person gave them, else by
 // their titles. Where there is none it makes Personal; who may not write then gets none.
-func (o *Organizer) Collections(ctx context.Context, files *space.FS, kind Kind) ([]Collection, error) {
-	top, err := files.ArriveFolder(ctx, "/"+string(kind))
+func (o *Organizer) Collections(ctx context.Context, files *space.FS, kind CollectionKind) ([]Collection, error) {
+	homeDir, err := files.EnsureFolder(ctx, "/"+string(kind))
 	if err != nil {
-		return nil, unless(err, space.ErrReadOnly)
+		return nil, ignoreError(err, space.ErrReadOnly)
 	}
-	all, err := collectionsIn(ctx, files, kind, top)
+	all, err := listCollections(ctx, files, kind, homeDir)
 	if err != nil || len(all) > 0 {
 		return all, err
 	}
-	if _, err := files.ArriveFolder(ctx, space.Join(top, Personal)); err != nil {
-		return nil, unless(err, space.ErrReadOnly)
+	if _, err := files.EnsureFolder(ctx, space.Join(homeDir, DefaultCollectionName)); err != nil {
+		return nil, ignoreError(err, space.ErrReadOnly)
 	}
-	return collectionsIn(ctx, files, kind, top)
+	return listCollections(ctx, files, kind, homeDir)
 }
 
-// unless returns err, or nil when it is a harmless one.
-func unless(err, harmless error) error {
-	if errors.Is(err, harmless) {
+// ignoreError returns err, or nil when it is a harmless one.
+func ignoreError(err, ignored error) error {
+	if errors.Is(err, ignored) {
 		return nil
 	}
 	return err
 }
 
-func collectionsIn(ctx context.Context, files *space.FS, kind Kind, top string) (all []Collection, err error) {
-	infos, err := files.List(ctx, top)
+func listCollections(ctx context.Context, files *space.FS, kind CollectionKind, homeDir string) (all []Collection, err error) {
+	infos, err := files.List(ctx, homeDir)
 	for _, info := range infos {
-		if info.Dir && !hidden(info.Name) {
-			all = append(all, collectionOf(kind, info))
+		if info.IsDir && !isHiddenName(info.Name) {
+			all = append(all, collectionFromInfo(kind, info))
 		}
 	}
 	collation.Sort(all, func(c Collection) string { return c.Title })
-	slices.SortStableFunc(all, func(a, b Collection) int { return cmp.Compare(a.order, b.order) })
+	slices.SortStableFunc(all, func(a, b Collection) int { return cmp.Compare(a.sortOrder, b.sortOrder) })
 	return all, err
 }
 
-// hidden reports whether a name is one that computers make for themselves, such as a Mac's "._a.ics".
-func hidden(name string) bool { return strings.HasPrefix(name, ".") }
+// isHiddenName reports whether a name is one that computers make for themselves, such as a Mac's "._a.ics".
+func isHiddenName(name string) bool { return strings.HasPrefix(name, ".") }
 
 // Collection returns the one of a name, space.ErrNotFound when there is none.
-func (o *Organizer) Collection(ctx context.Context, files *space.FS, kind Kind, name string) (Collection, error) {
+func (o *Organizer) Collection(ctx context.Context, files *space.FS, kind CollectionKind, name string) (Collection, error) {
 	all, err := o.Collections(ctx, files, kind)
 	if err != nil {
 		return Collection{}, err
@@ -143,16 +143,16 @@ func (o *Organizer) Collection(ctx context.Context, files *space.FS, kind Kind, 
 	return Collection{}, space.ErrNotFound
 }
 
-// Make makes a collection with these stored properties; space.ErrExists when the name is taken.
-func (o *Organizer) Make(ctx context.Context, files *space.FS, kind Kind, name string, props map[string][]byte) (space.Answer, error) {
-	if space.CheckName(name) != nil || hidden(name) {
-		return space.Answer{}, space.ErrBadName
+// CreateCollection makes a collection with these stored properties; space.ErrExists when the name is taken.
+func (o *Organizer) CreateCollection(ctx context.Context, files *space.FS, kind CollectionKind, name string, props map[string][]byte) (space.WriteResult, error) {
+	if space.CheckName(name) != nil || isHiddenName(name) {
+		return space.WriteResult{}, space.ErrBadName
 	}
-	top, err := files.ArriveFolder(ctx, "/"+string(kind))
+	homeDir, err := files.EnsureFolder(ctx, "/"+string(kind))
 	if err != nil {
-		return space.Answer{}, err
+		return space.WriteResult{}, err
 	}
-	a, err := files.Mkdir(ctx, space.Join(top, name), space.WriteOptions{})
+	a, err := files.Mkdir(ctx, space.Join(homeDir, name), space.WriteOptions{})
 	if err != nil || len(props) == 0 {
 		return a, err
 	}

@@ -16,86 +16,86 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// maxUnread is how many entries that could not be read are named.
-const maxUnread = 100
+// maxListedRejects is how many entries that could not be read are named.
+const maxListedRejects = 100
 
-// Into says where an import goes, by the Name of a collection that exists. Empty means Personal, or else the
+// ImportTarget says where an import goes, by the Name of a collection that exists. Empty means Personal, or else the
 // first; but each calendar of a zip then goes to the calendar of its own title, which is made if need be.
-type Into struct{ Calendar, Book string }
+type ImportTarget struct{ Calendar, AddressBook string }
 
-// Result is what became of the entries of an import. An event with all its exceptions is one.
-type Result struct {
+// ImportResult is what became of the entries of an import. An event with all its exceptions is one.
+type ImportResult struct {
 	// Events, with to-dos, and Cards are how many could be read, of each kind.
 	Events, Cards int
-	// Came were new. Already were here as they are, or have been changed here since the export.
+	// Added were new. Already were here as they are, or have been changed here since the export.
 	// Changed replaced what was here, which is now in its file's history.
-	Came, Already, Changed int
+	Added, Unchanged, Updated int
 	// Failed is how many could not be read; Unread names the first 100.
-	Failed int
-	Unread []Unread
-	// Titles are those of the collections that it went to.
-	Titles []string
-	// Kept is the least number of houses that have what was written; 0 when nothing was.
-	Kept int
+	Failed   int
+	Rejected []RejectedEntry
+	// CollectionTitles are those of the collections that it went to.
+	CollectionTitles []string
+	// Copies is the least number of houses that have what was written; 0 when nothing was.
+	Copies int
 }
 
-// Unread is an entry, or a file of a zip, that was left out.
-type Unread struct {
+// RejectedEntry is an entry, or a file of a zip, that was left out.
+type RejectedEntry struct {
 	// Name is its title or name; it may be empty.
-	Name  string
-	Cause Cause
+	Name   string
+	Reason RejectReason
 }
 
 // Import brings in an .ics or .vcf file as any service or phone exports it, or a zip of such files; it goes by
 // the bytes, not by a name. To import a file twice makes no doubles. A file with nothing to take is
 // refused with a Cause. With an error of package space the result tells what had come until then.
-func (o *Organizer) Import(ctx context.Context, files *space.FS, r io.Reader, into Into) (Result, error) {
-	file, err := o.spool(r)
+func (o *Organizer) Import(ctx context.Context, files *space.FS, r io.Reader, dest ImportTarget) (ImportResult, error) {
+	file, err := o.spoolToDisk(r)
 	if err != nil {
-		return Result{}, err
+		return ImportResult{}, err
 	}
 	defer file.Close()
 	select {
-	case o.importing <- struct{}{}:
-		defer func() { <-o.importing }()
+	case o.importSem <- struct{}{}:
+		defer func() { <-o.importSem }()
 	case <-ctx.Done():
-		return Result{}, ctx.Err()
+		return ImportResult{}, ctx.Err()
 	}
-	im := &importer{o: o, files: files, into: into, here: map[string]map[string]string{}}
-	if isZip(file.head()) {
-		err = im.zip(ctx, file)
+	im := &importJob{organizer: o, files: files, dest: dest, existingPaths: map[string]map[string]string{}}
+	if isZip(file.firstBytes()) {
+		err = im.importZip(ctx, file)
 	} else {
-		err = im.plain(ctx, file, false)
+		err = im.importFile(ctx, file, false)
 	}
 	if err == nil && im.result.Events+im.result.Cards+im.result.Failed == 0 {
-		err = Empty
+		err = ReasonEmpty
 	}
 	return im.result, err
 }
 
 // An importer is one import on its way.
-type importer struct {
-	o     *Organizer
-	files *space.FS
-	into  Into
-	// here has the paths of what a collection had before the current file, by its path and their UIDs.
-	here map[string]map[string]string
+type importJob struct {
+	organizer *Organizer
+	files     *space.FS
+	dest      ImportTarget
+	// existingPaths has the paths of what a collection had before the current file, by its path and their UIDs.
+	existingPaths map[string]map[string]string
 
 	mu     sync.Mutex // guards result while entries are written
-	result Result
+	result ImportResult
 }
 
-// plain imports a file that is no zip, one batch at a time.
-func (im *importer) plain(ctx context.Context, file *spooled, byTitle bool) error {
-	clear(im.here)
-	for e, err := range im.o.batches(ctx, file) {
+// importFile imports a file that is no zip, one batch at a time.
+func (im *importJob) importFile(ctx context.Context, file *spoolFile, byTitle bool) error {
+	clear(im.existingPaths)
+	for e, err := range im.organizer.readBatches(ctx, file) {
 		switch {
 		case err != nil:
 			return err
-		case e.oversized != nil:
-			im.leaveOut(*e.oversized, TooLarge)
+		case e.oversizedTitle != nil:
+			im.rejectEntry(*e.oversizedTitle, ReasonTooLarge)
 		default:
-			if err := im.take(ctx, e, byTitle); err != nil {
+			if err := im.importBatch(ctx, e, byTitle); err != nil {
 				return err
 			}
 		}
@@ -103,19 +103,19 @@ func (im *importer) plain(ctx context.Context, file *spooled, byTitle bool) erro
 	return nil
 }
 
-func (im *importer) zip(ctx context.Context, file *spooled) error {
-	all, err := exportsIn(file)
+func (im *importJob) importZip(ctx context.Context, file *spoolFile) error {
+	all, err := importableZipFiles(file)
 	if err != nil {
 		return err
 	}
 	for _, f := range all {
-		member, err := im.o.unpack(f)
+		member, err := im.organizer.extractZipFile(f)
 		if err == nil {
-			err = im.plain(ctx, member, true)
+			err = im.importFile(ctx, member, true)
 			member.Close()
 		}
-		if cause, ok := errors.AsType[Cause](err); ok {
-			im.leaveOut(strings.ToValidUTF8(path.Base(f.Name), "\ufffd"), cause)
+		if cause, ok := errors.AsType[RejectReason](err); ok {
+			im.rejectEntry(strings.ToValidUTF8(path.Base(f.Name), "\ufffd"), cause)
 		} else if err != nil {
 			return err
 		}
@@ -123,75 +123,75 @@ func (im *importer) zip(ctx context.Context, file *spooled) error {
 	return nil
 }
 
-func (im *importer) leaveOut(name string, cause Cause) {
+func (im *importJob) rejectEntry(name string, cause RejectReason) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	if im.result.Failed++; im.result.Failed <= maxUnread {
-		im.result.Unread = append(im.result.Unread, Unread{name, cause})
+	if im.result.Failed++; im.result.Failed <= maxListedRejects {
+		im.result.Rejected = append(im.result.Rejected, RejectedEntry{name, cause})
 	}
 }
 
-// take writes the events and the cards of one file.
-func (im *importer) take(ctx context.Context, e export, byTitle bool) error {
-	if events := im.events(e.calendars); len(events) > 0 {
-		c, err := im.target(ctx, Calendar, im.into.Calendar)
-		if title := e.calendars[0].Get("X-WR-CALNAME").Text(); err == nil && byTitle && im.into.Calendar == "" && title != "" {
-			c, err = im.titled(ctx, title, e.calendars[0].Get("X-APPLE-CALENDAR-COLOR").Text())
+// importBatch writes the events and the cards of one file.
+func (im *importJob) importBatch(ctx context.Context, e exportBatch, byTitle bool) error {
+	if events := im.splitEvents(e.calendars); len(events) > 0 {
+		c, err := im.targetCollection(ctx, KindCalendar, im.dest.Calendar)
+		if title := e.calendars[0].Get("X-WR-CALNAME").Text(); err == nil && byTitle && im.dest.Calendar == "" && title != "" {
+			c, err = im.ensureCalendarByTitle(ctx, title, e.calendars[0].Get("X-APPLE-CALENDAR-COLOR").Text())
 		}
 		if err == nil {
-			err = im.write(ctx, c, events)
+			err = im.writeEntries(ctx, c, events)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	cards := im.cards(e.cards)
+	cards := im.splitCards(e.cards)
 	if len(cards) == 0 {
 		return nil
 	}
-	c, err := im.target(ctx, Book, im.into.Book)
+	c, err := im.targetCollection(ctx, KindAddressBook, im.dest.AddressBook)
 	if err != nil {
 		return err
 	}
-	return im.write(ctx, c, cards)
+	return im.writeEntries(ctx, c, cards)
 }
 
-func (im *importer) events(calendars []*contentline.Part) (all []arrival) {
-	for _, p := range ical.Split(calendars, &im.o.zones) {
+func (im *importJob) splitEvents(calendars []*contentline.Component) (all []importEntry) {
+	for _, p := range ical.Split(calendars, &im.organizer.zones) {
 		switch {
-		case errors.Is(p.Err, ical.ErrCut):
-			im.leaveOut(p.Title, CutShort)
+		case errors.Is(p.Err, ical.ErrTruncated):
+			im.rejectEntry(p.Title, ReasonTruncated)
 		case p.Err != nil:
-			im.leaveOut(p.Title, BadDate)
+			im.rejectEntry(p.Title, ReasonBadDate)
 		default:
-			all = append(all, arrival{p.Title, p.Calendar})
+			all = append(all, importEntry{p.Title, p.Calendar})
 		}
 	}
 	for _, c := range calendars {
-		if c.Cut && !slices.ContainsFunc(c.Parts, func(p *contentline.Part) bool { return p.Cut && ical.IsEntry(p) }) {
-			im.leaveOut("", CutShort) // between two events: nobody knows how many are missing
+		if c.Truncated && !slices.ContainsFunc(c.Children, func(p *contentline.Component) bool { return p.Truncated && ical.IsEntry(p) }) {
+			im.rejectEntry("", ReasonTruncated) // between two events: nobody knows how many are missing
 		}
 	}
 	return all
 }
 
-func (im *importer) cards(cards []*contentline.Part) (all []arrival) {
-	cards = slices.DeleteFunc(cards, func(p *contentline.Part) bool {
-		if p.Cut {
-			im.leaveOut(vcard.Read(p).Name, CutShort)
+func (im *importJob) splitCards(cards []*contentline.Component) (all []importEntry) {
+	cards = slices.DeleteFunc(cards, func(p *contentline.Component) bool {
+		if p.Truncated {
+			im.rejectEntry(vcard.ParseCard(p).Name, ReasonTruncated)
 		}
-		return p.Cut
+		return p.Truncated
 	})
-	for _, p := range vcard.Split(cards) {
-		all = append(all, arrival{p.Get("FN").Text(), p})
+	for _, p := range vcard.PrepareImport(cards) {
+		all = append(all, importEntry{p.Get("FN").Text(), p})
 	}
 	return all
 }
 
-// target returns the collection of a name, or the usual one.
-func (im *importer) target(ctx context.Context, kind Kind, name string) (Collection, error) {
-	all, err := im.o.Collections(ctx, im.files, kind)
-	switch i := slices.IndexFunc(all, func(c Collection) bool { return c.Name == cmp.Or(name, Personal) }); {
+// targetCollection returns the collection of a name, or the usual one.
+func (im *importJob) targetCollection(ctx context.Context, kind CollectionKind, name string) (Collection, error) {
+	all, err := im.organizer.Collections(ctx, im.files, kind)
+	switch i := slices.IndexFunc(all, func(c Collection) bool { return c.Name == cmp.Or(name, DefaultCollectionName) }); {
 	case err != nil:
 		return Collection{}, err
 	case i >= 0:
@@ -204,11 +204,11 @@ func (im *importer) target(ctx context.Context, kind Kind, name string) (Collect
 	return all[0], nil
 }
 
-// titled returns the calendar that has a title, or had it when an import made it.
-func (im *importer) titled(ctx context.Context, title, colour string) (Collection, error) {
+// ensureCalendarByTitle returns the calendar that has a title, or had it when an import made it.
+func (im *importJob) ensureCalendarByTitle(ctx context.Context, title, colour string) (Collection, error) {
 	title = strings.Join(strings.Fields(strings.ToValidUTF8(title[:min(len(title), 200)], "")), " ")
-	name := cmp.Or(strings.TrimLeft(space.Fit(strings.ReplaceAll(title, "/", "-")), "."), Personal)
-	all, err := im.o.Collections(ctx, im.files, Calendar)
+	name := cmp.Or(strings.TrimLeft(space.SanitizePath(strings.ReplaceAll(title, "/", "-")), "."), DefaultCollectionName)
+	all, err := im.organizer.Collections(ctx, im.files, KindCalendar)
 	if err != nil {
 		return Collection{}, err
 	}
@@ -216,7 +216,7 @@ func (im *importer) titled(ctx context.Context, title, colour string) (Collectio
 		return all[i], nil
 	}
 	top, _ := space.Split(all[0].Path)
-	at, err := im.files.ArriveFolder(ctx, space.Join(top, name))
+	at, err := im.files.EnsureFolder(ctx, space.Join(top, name))
 	if err != nil {
 		return Collection{}, err
 	}
@@ -230,5 +230,5 @@ func (im *importer) titled(ctx context.Context, title, colour string) (Collectio
 		}
 	}
 	info, err := im.files.Stat(ctx, at)
-	return collectionOf(Calendar, info), err
+	return collectionFromInfo(KindCalendar, info), err
 }

@@ -18,110 +18,112 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// readers is how many files are read at once: the bytes may have to come from another house.
-const readers = 8
+// maxParallelReads is how many files are read at once: the bytes may have to come from another house.
+const maxParallelReads = 8
 
-// readingRoom is how many bytes those files have together. A larger one is read alone.
-const readingRoom = 512 << 10
+// maxParallelReadBytes is how many bytes those files have together. A larger one is read alone.
+const maxParallelReadBytes = 512 << 10
 
 // Item is the file of an event, a to-do or a card.
 type Item struct {
 	space.Info
-	gist *gist // nil while its bytes are at no box in reach
+	summary *itemSummary // nil while its bytes are at no box in reach
 }
 
 func (it Item) uid() string {
-	if it.gist == nil {
+	if it.summary == nil {
 		return ""
 	}
-	return it.gist.uid
+	return it.summary.uid
 }
 
-func (it Item) shown() bool { return it.gist == nil || it.gist.event != nil || it.gist.card != nil }
+func (it Item) isListed() bool {
+	return it.summary == nil || it.summary.event != nil || it.summary.card != nil
+}
 
-// Component returns "VEVENT", "VTODO" or "VJOURNAL"; empty for a card, and while the bytes are not in reach.
-func (it Item) Component() string {
-	if it.gist == nil || it.gist.event == nil {
+// ComponentName returns "VEVENT", "VTODO" or "VJOURNAL"; empty for a card, and while the bytes are not in reach.
+func (it Item) ComponentName() string {
+	if it.summary == nil || it.summary.event == nil {
 		return ""
 	}
-	return it.gist.event.Kind
+	return it.summary.event.ComponentName
 }
 
-// Touches reports whether an event may take place from one moment up to another; dates are taken to be in loc.
+// MayOverlap reports whether an event may take place from one moment up to another; dates are taken to be in loc.
 // In doubt it does: an app removes its own copy of what is not listed.
-func (it Item) Touches(work *ical.Work, from, to time.Time, loc *time.Location) bool {
-	if it.gist == nil || it.gist.event == nil || !it.gist.event.Dated() {
+func (it Item) MayOverlap(work *ical.ExpansionBudget, from, to time.Time, loc *time.Location) bool {
+	if it.summary == nil || it.summary.event == nil || !it.summary.event.HasStart() {
 		return true
 	}
-	_, none := work.Times(it.gist.event, from, to, loc, 0)
+	_, none := work.Occurrences(it.summary.event, from, to, loc, 0)
 	return !none
 }
 
-// Holds reports whether an item of the collection can have this name: one without an ending can.
-func (c Collection) Holds(name string) bool {
-	ending := strings.ToLower(path.Ext(name))
-	return space.CheckName(name) == nil && !hidden(name) && (ending == c.Kind.Ending() || ending == "")
+// IsValidItemName reports whether an item of the collection can have this name: one without an ending can.
+func (c Collection) IsValidItemName(name string) bool {
+	ext := strings.ToLower(path.Ext(name))
+	return space.CheckName(name) == nil && !isHiddenName(name) && (ext == c.Kind.FileExtension() || ext == "")
 }
 
 // Items returns what a collection shows, in the order of the names. A file whose bytes are
 // at no box in reach is among them: an app would take it for removed.
 func (o *Organizer) Items(ctx context.Context, files *space.FS, c Collection) ([]Item, error) {
-	all, err := o.scan(ctx, files, c)
-	if err == nil && o.tidy(ctx, files, c, all) {
-		all, err = o.scan(ctx, files, c)
+	all, err := o.scanFolder(ctx, files, c)
+	if err == nil && o.resolveConflicts(ctx, files, c, all) {
+		all, err = o.scanFolder(ctx, files, c)
 	}
 	older := map[string]bool{}
-	for _, twins := range twinsIn(all) {
-		for _, it := range twins[:len(twins)-1] {
+	for _, duplicates := range groupDuplicates(all) {
+		for _, it := range duplicates[:len(duplicates)-1] {
 			older[it.Name] = true
 		}
 	}
 	return slices.DeleteFunc(all, func(it Item) bool { return older[it.Name] }), err
 }
 
-// scan returns the events or cards in a folder, also those that share a UID. It reads only files that are new to it.
-func (o *Organizer) scan(ctx context.Context, files *space.FS, c Collection) ([]Item, error) {
+// scanFolder returns the events or cards in a folder, also those that share a UID. It reads only files that are new to it.
+func (o *Organizer) scanFolder(ctx context.Context, files *space.FS, c Collection) ([]Item, error) {
 	infos, err := files.List(ctx, c.Path)
 	if err != nil {
 		return nil, err
 	}
-	infos = slices.DeleteFunc(infos, func(i space.Info) bool { return i.Dir || i.Size > MaxItem || !c.Holds(i.Name) })
+	infos = slices.DeleteFunc(infos, func(i space.Info) bool { return i.IsDir || i.Size > MaxItemBytes || !c.IsValidItemName(i.Name) })
 	all := make([]Item, len(infos))
-	room := semaphore.NewWeighted(readingRoom)
+	memory := semaphore.NewWeighted(maxParallelReadBytes)
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(readers)
+	g.SetLimit(maxParallelReads)
 	for i, info := range infos {
-		if known, ok := o.remembered(files, c.Kind, info); ok {
+		if known, ok := o.cachedSummary(files, c.Kind, info); ok {
 			all[i] = Item{info, known}
 			continue
 		}
 		g.Go(func() (err error) {
-			if err := room.Acquire(ctx, min(info.Size, readingRoom)); err != nil {
+			if err := memory.Acquire(ctx, min(info.Size, maxParallelReadBytes)); err != nil {
 				return err
 			}
-			defer room.Release(min(info.Size, readingRoom))
-			all[i], _, err = o.read(ctx, files, c.Kind, info.Path)
+			defer memory.Release(min(info.Size, maxParallelReadBytes))
+			all[i], _, err = o.readItem(ctx, files, c.Kind, info.Path)
 			if err != nil { // one that was removed in this moment is still listed: as of a moment ago
 				all[i] = Item{Info: info}
 			}
-			return unless(unless(err, space.ErrOwed), space.ErrNotFound)
+			return ignoreError(ignoreError(err, space.ErrContentUnavailable), space.ErrNotFound)
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(all, func(it Item) bool { return !it.shown() }), nil
+	return slices.DeleteFunc(all, func(it Item) bool { return !it.isListed() }), nil
 }
 
-func (o *Organizer) read(ctx context.Context, files *space.FS, kind Kind, path string) (Item, []byte, error) {
-	file, info, err := load(ctx, files, path)
+func (o *Organizer) readItem(ctx context.Context, files *space.FS, kind CollectionKind, path string) (Item, []byte, error) {
+	file, info, err := loadFile(ctx, files, path)
 	if err != nil {
 		return Item{}, nil, err
 	}
-	g, ok := o.remembered(files, kind, info)
+	g, ok := o.cachedSummary(files, kind, info)
 	if !ok {
-		g, _ = o.gistOf(kind, file)
-		o.remember(files, kind, info, g)
+		g, _ = o.summarize(kind, file)
+		o.cacheSummary(files, kind, info, g)
 	}
 	return Item{info, g}, file, nil
 }
@@ -129,25 +131,25 @@ func (o *Organizer) read(ctx context.Context, files *space.FS, kind Kind, path s
 // Read returns an item and its bytes; space.ErrNotFound when the name is that of none. The bytes are those
 // of the file, unless apps could not read them: then they are the same in UTF-8, and vCard 3.0.
 func (o *Organizer) Read(ctx context.Context, files *space.FS, c Collection, name string) (Item, []byte, error) {
-	if !c.Holds(name) {
+	if !c.IsValidItemName(name) {
 		return Item{}, nil, space.ErrNotFound
 	}
-	it, file, err := o.read(ctx, files, c.Kind, space.Join(c.Path, name))
+	it, file, err := o.readItem(ctx, files, c.Kind, space.Join(c.Path, name))
 	if err != nil {
 		return Item{}, nil, err
 	}
-	if !it.shown() {
+	if !it.isListed() {
 		return Item{}, nil, space.ErrNotFound
 	}
-	if contentline.Clean(file) && !it.gist.old {
+	if contentline.IsCleanUTF8(file) && !it.summary.isLegacyCard {
 		return it, file, nil
 	}
-	p, err := parse(c.Kind, file)
+	p, err := parseItem(c.Kind, file)
 	if err != nil {
 		return Item{}, nil, errors.Join(space.ErrNotFound, err)
 	}
-	if it.gist.old {
-		vcard.Renew(p)
+	if it.summary.isLegacyCard {
+		vcard.Normalize(p)
 	}
 	return it, p.Bytes(), nil
 }

@@ -10,68 +10,68 @@ import (
 	"redhen/appliance/files/space"
 )
 
-func TestWhatOtherDoorsDropBreaksNothing(t *testing.T) {
-	d := newDesk(t)
-	dropped := map[string]string{"export.ics": sample("google.ics"), "empty.ics": "", "half.ics": event("h", "Half")[:70], "card.ics": sample("icloud.vcf"),
-		"notes.txt": event("n", "Notes"), "._a.ics": event("m", "Mac"), "old.ics/b.ics": event("b", "Below"), "no-uid.ics": event("", "None"),
-		"../loose.ics": event("l", "Loose"), "../.git/c.ics": event("c", "Hidden"), "A.ICS": ways()["UTF-16"](event("a", "Füße"))}
-	for name, file := range dropped {
-		d.drop(strings.Replace("/Calendars/Personal/"+name, "Personal/../", "", 1), file)
+func TestItems_IgnoreInvalidFilesFromOtherFrontends(t *testing.T) {
+	d := newTestEnv(t)
+	written := map[string]string{"export.ics": readTestdata("google.ics"), "empty.ics": "", "half.ics": makeEvent("h", "Half")[:70], "card.ics": readTestdata("icloud.vcf"),
+		"notes.txt": makeEvent("n", "Notes"), "._a.ics": makeEvent("m", "Mac"), "old.ics/b.ics": makeEvent("b", "Below"), "no-uid.ics": makeEvent("", "None"),
+		"../loose.ics": makeEvent("l", "Loose"), "../.git/c.ics": makeEvent("c", "Hidden"), "A.ICS": fileVariants()["UTF-16"](makeEvent("a", "Füße"))}
+	for name, file := range written {
+		d.writeRawFile(strings.Replace("/Calendars/Personal/"+name, "Personal/../", "", 1), file)
 	}
-	equal(t, d.titles(), []string{"Füße"})
-	for name := range dropped {
-		_, file, err := d.Read(t.Context(), d.files, d.personal(organizer.Calendar), name)
+	assertEqual(t, d.agendaTitles(), []string{"Füße"})
+	for name := range written {
+		_, file, err := d.Read(t.Context(), d.files, d.defaultCollection(organizer.KindCalendar), name)
 		if name == "A.ICS" {
-			equal(t, string(file), strings.ReplaceAll(event("a", "Füße"), "\n", "\r\n"))
+			assertEqual(t, string(file), strings.ReplaceAll(makeEvent("a", "Füße"), "\n", "\r\n"))
 		} else if !errors.Is(err, space.ErrNotFound) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	equal(t, d.text("/Calendars/Personal/export.ics"), sample("google.ics"))
+	assertEqual(t, d.readFileText("/Calendars/Personal/export.ics"), readTestdata("google.ics"))
 }
 
-func TestAnOldCardThatWasDroppedIsReadAsANewOne(t *testing.T) {
-	d := newDesk(t)
-	d.drop("/contacts/Old/a.vcf", "BEGIN:VCARD\nVERSION:2.1\nN;QUOTED-PRINTABLE:T=C3=A9st;Ann\nEND:VCARD\n")
-	_, file, err := d.Read(t.Context(), d.files, must(d.Collection(t.Context(), d.files, organizer.Book, "Old")), "a.vcf")
-	equal(t, string(must(file, err)), "BEGIN:VCARD\r\nVERSION:3.0\r\nN:Tést;Ann;;;\r\nFN:Ann Tést\r\nEND:VCARD\r\n")
+func TestRead_UpgradesLegacyVCard(t *testing.T) {
+	d := newTestEnv(t)
+	d.writeRawFile("/contacts/Old/a.vcf", "BEGIN:VCARD\nVERSION:2.1\nN;QUOTED-PRINTABLE:T=C3=A9st;Ann\nEND:VCARD\n")
+	_, file, err := d.Read(t.Context(), d.files, must(d.Collection(t.Context(), d.files, organizer.KindAddressBook, "Old")), "a.vcf")
+	assertEqual(t, string(must(file, err)), "BEGIN:VCARD\r\nVERSION:3.0\r\nN:Tést;Ann;;;\r\nFN:Ann Tést\r\nEND:VCARD\r\n")
 }
 
-func TestAFileInThePlaceOfTheFolderStays(t *testing.T) {
-	d := newDesk(t)
-	d.drop("/Calendars", "mine")
-	d.bring(event("a", "Fine"))
-	equal(t, d.titles(), []string{"Fine"})
-	equal(t, d.text("/Calendars"), "mine")
+func TestImport_KeepsFileNamedLikeHomeFolder(t *testing.T) {
+	d := newTestEnv(t)
+	d.writeRawFile("/Calendars", "mine")
+	d.mustImport(makeEvent("a", "Fine"))
+	assertEqual(t, d.agendaTitles(), []string{"Fine"})
+	assertEqual(t, d.readFileText("/Calendars"), "mine")
 }
 
-func TestWhoMayNotWriteSeesNoCalendar(t *testing.T) {
-	d := newDesk(t)
-	equal(t, len(must(d.Collections(t.Context(), space.New(space.Config{Store: d.store, Account: "robin", ReadOnly: true}), organizer.Calendar))), 0)
+func TestCollections_ReadOnlyUserGetsNoDefault(t *testing.T) {
+	d := newTestEnv(t)
+	assertEqual(t, len(must(d.Collections(t.Context(), space.New(space.Config{Store: d.store, Account: "robin", ReadOnly: true}), organizer.KindCalendar))), 0)
 }
 
-func TestFilesAreReadOnceAndAreListedWithoutTheirBytes(t *testing.T) {
-	d := newDesk(t)
-	d.drop(dentist, event("a", strings.Repeat("long ", 4000)))
+func TestItems_CachedAndListedWithoutContent(t *testing.T) {
+	d := newTestEnv(t)
+	d.writeRawFile(eventPath, makeEvent("a", strings.Repeat("long ", 4000)))
 	from := time.Date(2026, 3, 25, 0, 0, 0, 0, time.UTC)
 	agenda := func() organizer.Agenda {
 		return must(d.Agenda(t.Context(), d.files, from, from.AddDate(0, 0, 1), time.UTC))
 	}
 	before := agenda()
-	d.store.LoseBytes()
-	equal(t, agenda(), before)
+	d.store.MakeChunksUnavailable()
+	assertEqual(t, agenda(), before)
 
 	d.Organizer = organizer.New()
-	equal(t, agenda(), organizer.Agenda{Partial: true})
-	equal(t, len(must(d.Items(t.Context(), d.files, d.personal(organizer.Calendar)))), 1)
+	assertEqual(t, agenda(), organizer.Agenda{Incomplete: true})
+	assertEqual(t, len(must(d.Items(t.Context(), d.files, d.defaultCollection(organizer.KindCalendar)))), 1)
 }
 
-func TestAnAgendaSaysThatItLacksSome(t *testing.T) {
-	d := newDesk(t)
-	d.bring(strings.Replace(event("a", "Often"), "DTSTART:20260325T100000Z", "DTSTART:00010101T000000Z\nRRULE:FREQ=MINUTELY", 1) + event("b", "Once"))
+func TestAgenda_ReportsIncompleteResult(t *testing.T) {
+	d := newTestEnv(t)
+	d.mustImport(strings.Replace(makeEvent("a", "Often"), "DTSTART:20260325T100000Z", "DTSTART:00010101T000000Z\nRRULE:FREQ=MINUTELY", 1) + makeEvent("b", "Once"))
 	from := time.Date(2026, 3, 25, 0, 0, 0, 0, time.UTC)
 	a := must(d.Agenda(t.Context(), d.files, from, from.AddDate(0, 0, 7), time.UTC))
-	if n := len(a.Occurrences); !a.Partial || n != 501 || a.Occurrences[n-1].Title != "Once" {
-		t.Errorf("%d times, partial %v", n, a.Partial)
+	if n := len(a.Occurrences); !a.Incomplete || n != 501 || a.Occurrences[n-1].Title != "Once" {
+		t.Errorf("%d times, partial %v", n, a.Incomplete)
 	}
 }

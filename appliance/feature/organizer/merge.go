@@ -18,41 +18,41 @@ import (
 const ancestorsProp = "redhen:ancestors"
 
 const (
-	ancestorSize = 8 // bytes of one hash
-	maxAncestors = 8
+	ancestorHashSize = 8 // bytes of one hash
+	maxAncestors     = 8
 )
 
-// conflictSuffix follows the title of a conflict copy.
-const conflictSuffix = " (conflicting edit)"
+// conflictTitleSuffix follows the title of a conflict copy.
+const conflictTitleSuffix = " (conflicting edit)"
 
-func ancestorOf(version space.Info) []byte {
-	return []byte(contentline.Hash(version.Version.String())[:ancestorSize])
+func ancestorHash(version space.Info) []byte {
+	return []byte(contentline.HashLines(version.Version.String())[:ancestorHashSize])
 }
 
-// propsAfter returns the properties for the version that follows one.
-func propsAfter(version space.Info) map[string][]byte {
+// nextVersionProps returns the properties for the version that follows one.
+func nextVersionProps(version space.Info) map[string][]byte {
 	older := version.Props[ancestorsProp]
 	props := map[string][]byte{}
 	maps.Copy(props, version.Props)
-	props[ancestorsProp] = append(ancestorOf(version), older[:min(len(older), (maxAncestors-1)*ancestorSize)]...)
+	props[ancestorsProp] = append(ancestorHash(version), older[:min(len(older), (maxAncestors-1)*ancestorHashSize)]...)
 	return props
 }
 
-// fold merges a conflict copy into the file that was meant, and removes it. Where both changed the
+// mergeConflictCopy merges a conflict copy into the file that was meant, and removes it. Where both changed the
 // same field, the newer edit wins, and the older one becomes an item of its own.
 //
 // Each step can be repeated, and two houses that do it at once write the same bytes.
-func (o *Organizer) fold(ctx context.Context, files *space.FS, c Collection, beside, meant Item) (space.Info, error) {
-	if err := budget.Reserve(ctx, budget.ForText(2*(beside.Size+meant.Size))); err != nil {
+func (o *Organizer) mergeConflictCopy(ctx context.Context, files *space.FS, c Collection, conflictCopy, original Item) (space.Info, error) {
+	if err := budget.Reserve(ctx, budget.EstimateParseMemory(2*(conflictCopy.Size+original.Size))); err != nil {
 		return space.Info{}, err
 	}
-	older, newer := meant, beside
-	if byAge(beside, meant) < 0 {
+	older, newer := original, conflictCopy
+	if compareByModTime(conflictCopy, original) < 0 {
 		older, newer = newer, older
 	}
 	a, errNewer := readVersion(ctx, files, c.Kind, newer.Info)
 	b, errOlder := readVersion(ctx, files, c.Kind, older.Info)
-	base, errBase := commonAncestor(ctx, files, c.Kind, beside.Info, meant.Info)
+	base, errBase := commonAncestor(ctx, files, c.Kind, conflictCopy.Info, original.Info)
 	if err := cmp.Or(errNewer, errOlder, errBase); err != nil {
 		return space.Info{}, err
 	}
@@ -60,42 +60,42 @@ func (o *Organizer) fold(ctx context.Context, files *space.FS, c Collection, bes
 	// mutant: the newer edit replaces the older one
 	if conflict {
 		other, _ := contentline.Merge(base, b, a)
-		if err := o.keepConflict(ctx, files, c, other, contentline.Hash(beside.Version.String())); err != nil {
+		if err := o.saveLosingEdit(ctx, files, c, other, contentline.HashLines(conflictCopy.Version.String())); err != nil {
 			return space.Info{}, err
 		}
 	}
-	answer, err := files.Put(ctx, meant.Path, bytes.NewReader(merged.Bytes()), space.PutOptions{
-		WriteOptions: space.WriteOptions{IfMatch: []string{meant.ETag()}}, ModTime: newer.ModTime, Props: propsAfter(meant.Info),
+	written, err := files.Put(ctx, original.Path, bytes.NewReader(merged.Bytes()), space.PutOptions{
+		WriteOptions: space.WriteOptions{IfMatch: []string{original.ETag()}}, ModTime: newer.ModTime, Props: nextVersionProps(original.Info),
 	})
-	if err != nil || answer.Beside {
+	if err != nil || written.IsConflictCopy {
 		return space.Info{}, cmp.Or(err, space.ErrPrecondition)
 	}
-	_, err = files.Remove(ctx, beside.Path, space.WriteOptions{IfMatch: []string{beside.ETag()}})
-	return answer.Info, err
+	_, err = files.Remove(ctx, conflictCopy.Path, space.WriteOptions{IfMatch: []string{conflictCopy.ETag()}})
+	return written.Info, err
 }
 
-func readVersion(ctx context.Context, files *space.FS, kind Kind, version space.Info) (*contentline.Part, error) {
+func readVersion(ctx context.Context, files *space.FS, kind CollectionKind, version space.Info) (*contentline.Component, error) {
 	f, err := files.OpenVersion(ctx, version.Path, version.Version)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	file, err := budget.ReadText(ctx, f, f.Size(), MaxItem)
+	file, err := budget.ReadText(ctx, f, f.Size(), MaxItemBytes)
 	if err != nil {
 		return nil, err
 	}
-	return parse(kind, file)
+	return parseItem(kind, file)
 }
 
 // commonAncestor returns the newest version of meant on which beside builds, and nil if that is not
 // known or no longer there. A merge without one loses nothing, but finds more conflicts.
-func commonAncestor(ctx context.Context, files *space.FS, kind Kind, beside, meant space.Info) (*contentline.Part, error) {
-	history, err := files.Versions(ctx, meant.Path)
+func commonAncestor(ctx context.Context, files *space.FS, kind CollectionKind, conflictCopy, original space.Info) (*contentline.Component, error) {
+	history, err := files.Versions(ctx, original.Path)
 	if err != nil {
 		return nil, err
 	}
-	for ancestor := range slices.Chunk(beside.Props[ancestorsProp], ancestorSize) {
-		if i := slices.IndexFunc(history, func(v space.Info) bool { return bytes.Equal(ancestorOf(v), ancestor) }); i >= 0 {
+	for ancestor := range slices.Chunk(conflictCopy.Props[ancestorsProp], ancestorHashSize) {
+		if i := slices.IndexFunc(history, func(v space.Info) bool { return bytes.Equal(ancestorHash(v), ancestor) }); i >= 0 {
 			base, _ := readVersion(ctx, files, kind, history[i]) // see above
 			return base, nil
 		}
@@ -103,15 +103,15 @@ func commonAncestor(ctx context.Context, files *space.FS, kind Kind, beside, mea
 	return nil, nil
 }
 
-// keepConflict stores the losing side of a conflict under a UID of its own, with a title that says so.
-func (o *Organizer) keepConflict(ctx context.Context, files *space.FS, c Collection, side *contentline.Part, uid string) error {
-	side, err := parse(c.Kind, side.Bytes()) // a copy that shares nothing
+// saveLosingEdit stores the losing side of a conflict under a UID of its own, with a title that says so.
+func (o *Organizer) saveLosingEdit(ctx context.Context, files *space.FS, c Collection, side *contentline.Component, uid string) error {
+	side, err := parseItem(c.Kind, side.Bytes()) // a copy that shares nothing
 	if err != nil {
 		return err
 	}
-	entries, label, title := side.Parts, "SUMMARY", ""
-	if c.Kind == Book {
-		entries, label = []*contentline.Part{side}, "FN"
+	entries, label, title := side.Children, "SUMMARY", ""
+	if c.Kind == KindAddressBook {
+		entries, label = []*contentline.Component{side}, "FN"
 	}
 	for _, p := range entries {
 		if p.Name == "VTIMEZONE" {
@@ -119,15 +119,15 @@ func (o *Organizer) keepConflict(ctx context.Context, files *space.FS, c Collect
 		}
 		title = cmp.Or(title, p.Get(label).Text())
 		p.Set("UID", uid)
-		p.Set(label, p.Get(label).Value+conflictSuffix)
+		p.Set(label, p.Get(label).Value+conflictTitleSuffix)
 		if n := p.Get("N"); n.Name != "" { // phones show that, not FN
 			family, rest, _ := strings.Cut(n.Value, ";")
-			p.Set("N", family+conflictSuffix+";"+rest)
+			p.Set("N", family+conflictTitleSuffix+";"+rest)
 		}
 	}
-	_, err = files.Put(ctx, space.Join(c.Path, uid+c.Kind.Ending()), bytes.NewReader(side.Bytes()), space.PutOptions{IfNoneMatch: []string{"*"}})
+	_, err = files.Put(ctx, space.Join(c.Path, uid+c.Kind.FileExtension()), bytes.NewReader(side.Bytes()), space.PutOptions{IfNoneMatch: []string{"*"}})
 	if err == nil && o.OnConflict != nil {
 		o.OnConflict(ctx, files.Account(), title)
 	}
-	return unless(err, space.ErrPrecondition)
+	return ignoreError(err, space.ErrPrecondition)
 }

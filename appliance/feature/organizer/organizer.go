@@ -9,7 +9,7 @@
 // a folder, a whole export, a damaged file) stays as it is and is not shown. Of files with one UID the newest
 // is shown; where the others are there because two houses changed it at once, they are merged field by field.
 //
-// Errors are those of package space, or a [Cause].
+// Errors are those of package space, or a [RejectReason].
 package organizer
 
 import (
@@ -25,8 +25,8 @@ import (
 
 // How many bytes of memory the caches take at most, for all people together.
 const (
-	gistRoom    = 32 << 20 // some 40,000 events
-	listingRoom = 8 << 20
+	maxSummaryCacheBytes = 32 << 20 // some 40,000 events
+	maxListingCacheBytes = 8 << 20
 )
 
 // Organizer reads and writes the calendars and address books of all people at one box, and remembers
@@ -35,47 +35,47 @@ type Organizer struct {
 	// TempDir is where files lie while they are imported; empty means the system's folder for that.
 	TempDir string
 	// OnConflict, unless nil, is told the title of an item of which a conflict copy was made.
-	OnConflict func(ctx context.Context, who ident.AccountID, title string)
+	OnConflict func(ctx context.Context, user ident.AccountID, title string)
 
-	zones     ical.Zones
-	gists     *cache.Cache[version, *gist]
-	listings  *cache.Cache[listingKey, *listing]
-	recent    recentUIDs
-	tidying   singleflight.Group
-	importing chan struct{} // full while an import runs
+	zones        ical.ZoneCache
+	summaryCache *cache.Cache[versionKey, *itemSummary]
+	listingCache *cache.Cache[listingKey, *cachedListing]
+	uidCache     recentUIDCache
+	mergeGroup   singleflight.Group
+	importSem    chan struct{} // full while an import runs
 }
 
 // New returns the organizer of a box.
 func New() *Organizer {
 	return &Organizer{
-		gists:     cache.New[version, *gist](gistRoom),
-		listings:  cache.New[listingKey, *listing](listingRoom),
-		importing: make(chan struct{}, 1),
+		summaryCache: cache.New[versionKey, *itemSummary](maxSummaryCacheBytes),
+		listingCache: cache.New[listingKey, *cachedListing](maxListingCacheBytes),
+		importSem:    make(chan struct{}, 1),
 	}
 }
 
-// Cause is why a file, or one entry of it, is not taken. It is a key for words, not a word for people.
-type Cause string
+// RejectReason is why a file, or one entry of it, is not taken. It is a key for words, not a word for people.
+type RejectReason string
 
 // The causes. The first five are said of files only.
 const (
-	// Empty: there is no event and no card in it.
-	Empty Cause = "empty"
-	// Table: it is a CSV file or a spreadsheet; the service can export vCard or iCalendar instead.
-	Table Cause = "table"
-	// OtherKind: it is neither iCalendar nor vCard, nor a zip with such files.
-	OtherKind Cause = "other-kind"
-	// Damaged: it is a zip, or a file in one, that cannot be unpacked; or it has a password.
-	Damaged Cause = "damaged"
-	// NotOne: it has several events or cards, or an event without a UID. Import never says so.
-	NotOne Cause = "not-one"
-	// TooLarge: it is a file above MaxImport, or an entry above MaxItem.
-	TooLarge Cause = "too-large"
-	// CutShort: it breaks off before its end.
-	CutShort Cause = "cut-short"
-	// BadDate: the start or the end of the event, or the rule by which it repeats, cannot be read.
-	BadDate Cause = "bad-date"
+	// ReasonEmpty: there is no event and no card in it.
+	ReasonEmpty RejectReason = "empty"
+	// ReasonSpreadsheet: it is a CSV file or a spreadsheet; the service can export vCard or iCalendar instead.
+	ReasonSpreadsheet RejectReason = "table"
+	// ReasonWrongFormat: it is neither iCalendar nor vCard, nor a zip with such files.
+	ReasonWrongFormat RejectReason = "other-kind"
+	// ReasonCorruptZip: it is a zip, or a file in one, that cannot be unpacked; or it has a password.
+	ReasonCorruptZip RejectReason = "damaged"
+	// ReasonNotSingleItem: it has several events or cards, or an event without a UID. Import never says so.
+	ReasonNotSingleItem RejectReason = "not-one"
+	// ReasonTooLarge: it is a file above MaxImportBytes, or an entry above MaxItemBytes.
+	ReasonTooLarge RejectReason = "too-large"
+	// ReasonTruncated: it breaks off before its end.
+	ReasonTruncated RejectReason = "cut-short"
+	// ReasonBadDate: the start or the end of the event, or the rule by which it repeats, cannot be read.
+	ReasonBadDate RejectReason = "bad-date"
 )
 
 // Error names the cause.
-func (c Cause) Error() string { return "organizer: " + string(c) }
+func (c RejectReason) Error() string { return "organizer: " + string(c) }

@@ -17,16 +17,16 @@ import (
 )
 
 // A desk is one person's space, and the organizer of their box.
-type desk struct {
+type testEnv struct {
 	*organizer.Organizer
 	t     testing.TB
 	store *spacetest.Store
 	files *space.FS
 }
 
-func newDesk(t testing.TB) *desk {
+func newTestEnv(t testing.TB) *testEnv {
 	store := spacetest.New(t)
-	return &desk{organizer.New(), t, store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now})}
+	return &testEnv{organizer.New(), t, store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now})}
 }
 
 func must[T any](v T, err error) T {
@@ -36,74 +36,74 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func equal[T any](t testing.TB, got, want T) {
+func assertEqual[T any](t testing.TB, got, want T) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 }
 
-func sample(name string) string { return string(must(os.ReadFile("testdata/" + name))) }
+func readTestdata(name string) string { return string(must(os.ReadFile("testdata/" + name))) }
 
-func event(uid, title string) string {
+func makeEvent(uid, title string) string {
 	return "BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\nUID:" + uid + "\nDTSTART:20260325T100000Z\nSUMMARY:" + title + "\nEND:VEVENT\nEND:VCALENDAR\n"
 }
 
-func (d *desk) bring(file string) organizer.Result {
+func (d *testEnv) mustImport(file string) organizer.ImportResult {
 	d.t.Helper()
-	r, err := d.Import(d.t.Context(), d.files, strings.NewReader(file), organizer.Into{})
+	r, err := d.Import(d.t.Context(), d.files, strings.NewReader(file), organizer.ImportTarget{})
 	if err != nil {
 		d.t.Fatal(err)
 	}
 	return r
 }
 
-func (d *desk) personal(kind organizer.Kind) organizer.Collection {
-	return must(d.Collection(d.t.Context(), d.files, kind, organizer.Personal))
+func (d *testEnv) defaultCollection(kind organizer.CollectionKind) organizer.Collection {
+	return must(d.Collection(d.t.Context(), d.files, kind, organizer.DefaultCollectionName))
 }
 
-// drop writes as another door does.
-func (d *desk) drop(path, file string) {
+// writeRawFile writes as another door does.
+func (d *testEnv) writeRawFile(path, file string) {
 	dir, _ := space.Split(path)
-	must(d.files.ArriveFolder(d.t.Context(), dir))
+	must(d.files.EnsureFolder(d.t.Context(), dir))
 	must(d.files.Put(d.t.Context(), path, strings.NewReader(file), space.PutOptions{}))
 }
 
-func (d *desk) text(path string) string {
+func (d *testEnv) readFileText(path string) string {
 	f := must(d.files.Open(d.t.Context(), path))
 	defer f.Close()
 	return string(must(io.ReadAll(f)))
 }
 
-// spring returns the agenda of four weeks in Berlin; the clocks change on 29 March.
-func (d *desk) spring() (lines []string) {
+// agendaLines returns the agenda of four weeks in Berlin; the clocks change on 29 March.
+func (d *testEnv) agendaLines() (lines []string) {
 	berlin := must(time.LoadLocation("Europe/Berlin"))
 	from := time.Date(2026, 3, 23, 0, 0, 0, 0, berlin)
 	for _, o := range must(d.Agenda(d.t.Context(), d.files, from, from.AddDate(0, 0, 28), berlin)).Occurrences {
-		lines = append(lines, strings.TrimSpace(fmt.Sprint(o.Start.Format("2 Jan 15:04"), "–", o.End.Format("2 Jan 15:04 "), o.Title, " ", o.Place, o.Notes)))
+		lines = append(lines, strings.TrimSpace(fmt.Sprint(o.Start.Format("2 Jan 15:04"), "–", o.End.Format("2 Jan 15:04 "), o.Title, " ", o.Location, o.Notes)))
 	}
 	return lines
 }
 
-func (d *desk) people() (lines []string) {
+func (d *testEnv) contactLines() (lines []string) {
 	all, _, err := d.Contacts(d.t.Context(), d.files)
 	for _, c := range must(all, err) {
-		lines = append(lines, fmt.Sprintf("%s|%s|%v|%v|%v|%d", c.Name, c.Organisation, c.Phones, c.Mails, c.Addresses, c.Birthday))
+		lines = append(lines, fmt.Sprintf("%s|%s|%v|%v|%v|%d", c.Name, c.Organisation, c.Phones, c.Emails, c.Addresses, c.Birthday))
 	}
 	return lines
 }
 
-func TestExportsShowAsTheirPeopleKnowThem(t *testing.T) {
-	d := newDesk(t)
+func TestImport_SampleExportsDisplayCorrectly(t *testing.T) {
+	d := newTestEnv(t)
 	for _, name := range []string{"google.ics", "outlook.ics", "android.vcf", "icloud.vcf"} {
-		if r := d.bring(sample(name)); r.Came != 2 || r.Failed != 0 {
+		if r := d.mustImport(readTestdata(name)); r.Added != 2 || r.Failed != 0 {
 			t.Errorf("%s: %+v", name, r)
 		}
-		if r := d.bring(sample(name)); r.Already != 2 || r.Came+r.Changed != 0 {
+		if r := d.mustImport(readTestdata(name)); r.Unchanged != 2 || r.Added+r.Updated != 0 {
 			t.Errorf("%s again: %+v", name, r)
 		}
 	}
-	equal(t, d.spring(), []string{
+	assertEqual(t, d.agendaLines(), []string{
 		"26 Mar 20:00–26 Mar 21:00 Chor (später)",
 		"28 Mar 00:00–31 Mar 00:00 Reise nach Köln Schlüssel, Äpfel und Bücher mitnehmen.\nDie Fahrkarten liegen in der Küche.",
 		"31 Mar 15:00–31 Mar 16:00 Month’s end",
@@ -111,7 +111,7 @@ func TestExportsShowAsTheirPeopleKnowThem(t *testing.T) {
 		"1 Apr 13:00–1 Apr 14:00 Café",
 		"14 Apr 19:00–14 Apr 20:30 Chor Große Straße 1, Hinterhaus",
 	})
-	equal(t, d.people(), []string{
+	assertEqual(t, d.contactLines(), []string{
 		"Änne Müster||[{mobile +49 151 0000001} { 030 000002}]|[{home aenne@example.com}]|[{home Große Straße 1, Hinterhaus, 50667 Köln}]|{1980 4 12}",
 		"Ben Test||[{home +1-555-0100}]|[]|[]|{0 4 12}",
 		"Example Taxi|Example Taxi|[{work 0800 000003}]|[]|[]|{0 0 0}",

@@ -13,34 +13,34 @@ import (
 )
 
 // A counting store counts the lists of the calendar Personal.
-type counting struct {
+type listCountingStore struct {
 	*spacetest.Store
-	lists *int
+	listCalls *int
 }
 
-func (c counting) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
+func (c listCountingStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
 	if path == "Calendars/Personal" {
-		*c.lists++
+		*c.listCalls++
 	}
 	return c.Store.List(ctx, path, from, limit)
 }
 
-func TestManyNewEventsCostOneListAndNoConflictIsMissed(t *testing.T) {
-	d, lists := newDesk(t), 0
-	d.files = space.New(space.Config{Store: counting{d.store, &lists}, Account: "robin"})
-	inTheWay := func(name, uid string) string {
-		_, err := d.Put(t.Context(), d.files, d.personal(organizer.Calendar), name, []byte(event(uid, "A")), organizer.Conditions{})
-		if e, ok := errors.AsType[*organizer.UIDError](err); ok {
+func TestPut_ListsFolderOnceAndDetectsUIDConflicts(t *testing.T) {
+	d, lists := newTestEnv(t), 0
+	d.files = space.New(space.Config{Store: listCountingStore{d.store, &lists}, Account: "robin"})
+	conflictingItem := func(name, uid string) string {
+		_, err := d.Put(t.Context(), d.files, d.defaultCollection(organizer.KindCalendar), name, []byte(makeEvent(uid, "A")), organizer.Preconditions{})
+		if e, ok := errors.AsType[*organizer.UIDConflictError](err); ok {
 			return e.Name
 		}
 		return must("", err)
 	}
 	for i := range 20 {
-		equal(t, inTheWay(fmt.Sprint(i, ".ics"), fmt.Sprint(i)), "")
+		assertEqual(t, conflictingItem(fmt.Sprint(i, ".ics"), fmt.Sprint(i)), "")
 	}
-	equal(t, lists, 1)
-	equal(t, inTheWay("again.ics", "7"), "7.ics")
-	d.drop(dentist, event("a", "By another door"))
-	equal(t, inTheWay("0.ics", "0"), "")
-	equal(t, inTheWay("again.ics", "a"), "a.ics")
+	assertEqual(t, lists, 1)
+	assertEqual(t, conflictingItem("again.ics", "7"), "7.ics")
+	d.writeRawFile(eventPath, makeEvent("a", "By another door"))
+	assertEqual(t, conflictingItem("0.ics", "0"), "")
+	assertEqual(t, conflictingItem("again.ics", "a"), "a.ics")
 }

@@ -20,27 +20,27 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// MaxImport is the most bytes of a file that is imported, and of each file in a zip.
-const MaxImport = 64 << 20
+// MaxImportBytes is the most bytes of a file that is imported, and of each file in a zip.
+const MaxImportBytes = 64 << 20
 
 const (
-	maxUnpacked  = 1 << 30 // bytes of all files of a zip
-	maxDirectory = 4 << 20 // bytes of a zip's list of files
+	maxUnpackedBytes     = 1 << 30 // bytes of all files of a zip
+	maxZipDirectoryBytes = 4 << 20 // bytes of a zip's list of files
 )
 
 // An export is what a file has, or one batch of a large one: its VCALENDARs and its VCARDs.
-type export struct {
-	calendars, cards []*contentline.Part
-	oversized        *string // the title of an entry that is too large, in the place of those
+type exportBatch struct {
+	calendars, cards []*contentline.Component
+	oversizedTitle   *string // the title of an entry that is too large, in the place of those
 }
 
-// readExport reads a small file that is no zip; its error is a Cause.
-func readExport(file []byte) (e export, err error) {
-	parts, err := contentline.Read(file, maxBatchLines)
+// parseExport reads a small file that is no zip; its error is a Cause.
+func parseExport(file []byte) (e exportBatch, err error) {
+	parts, err := contentline.Parse(file, maxBatchLines)
 	if err != nil {
-		return e, TooLarge
+		return e, ReasonTooLarge
 	}
-	loose := &contentline.Part{Name: "VCALENDAR"} // for events that were copied out of theirs
+	loose := &contentline.Component{Name: "VCALENDAR"} // for events that were copied out of theirs
 	for _, p := range parts {
 		switch p.Name {
 		case "VCALENDAR":
@@ -48,65 +48,65 @@ func readExport(file []byte) (e export, err error) {
 		case "VCARD":
 			e.cards = append(e.cards, p)
 		case "VEVENT", "VTODO", "VJOURNAL", "VTIMEZONE":
-			loose.Parts = append(loose.Parts, p)
+			loose.Children = append(loose.Children, p)
 		}
 	}
-	if len(loose.Parts) > 0 {
+	if len(loose.Children) > 0 {
 		e.calendars = append(e.calendars, loose)
 	}
 	if len(e.calendars)+len(e.cards) == 0 {
-		return e, whatElse(file)
+		return e, classifyRejectedFile(file)
 	}
 	return e, nil
 }
 
-// whatElse tells why a file has nothing: a table has a line of three columns or more near its top, and no markup.
-func whatElse(file []byte) Cause {
+// classifyRejectedFile tells why a file has nothing: a table has a line of three columns or more near its top, and no markup.
+func classifyRejectedFile(file []byte) RejectReason {
 	head := file[:min(len(file), 4<<10)]
-	text := strings.TrimSpace(charset.Of(head).Read(head))
+	text := strings.TrimSpace(charset.Detect(head).Decode(head))
 	if text == "" {
-		return Empty
+		return ReasonEmpty
 	}
 	if strings.ContainsAny(text[:1], "<{[%") || strings.ContainsAny(text, "\x00\x01\x02\x03") {
-		return OtherKind
+		return ReasonWrongFormat
 	}
 	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
 	for _, line := range lines[:min(len(lines), 5)] {
 		if strings.Count(line, ",")-strings.Count(line, ", ") >= 1 || strings.Count(line, ";") >= 2 || strings.Count(line, "\t") >= 2 {
-			return Table
+			return ReasonSpreadsheet
 		}
 	}
-	return OtherKind
+	return ReasonWrongFormat
 }
 
 func isZip(file []byte) bool {
 	return bytes.HasPrefix(file, []byte("PK\x03\x04")) || bytes.HasPrefix(file, []byte("PK\x05\x06"))
 }
 
-// exportsIn returns the calendars and cards of a zip, by their endings; its error is a Cause.
-func exportsIn(file *spooled) ([]*zip.File, error) {
-	metered := &meteredReader{file, maxDirectory}
+// importableZipFiles returns the calendars and cards of a zip, by their endings; its error is a Cause.
+func importableZipFiles(file *spoolFile) ([]*zip.File, error) {
+	metered := &limitedReaderAt{file, maxZipDirectoryBytes}
 	z, err := zip.NewReader(metered, file.size)
-	if metered.left < 0 {
-		return nil, TooLarge
+	if metered.remaining < 0 {
+		return nil, ReasonTooLarge
 	}
-	metered.left = math.MaxInt
-	if z == nil || unless(err, zip.ErrInsecurePath) != nil {
-		return nil, Damaged
+	metered.remaining = math.MaxInt
+	if z == nil || ignoreError(err, zip.ErrInsecurePath) != nil {
+		return nil, ReasonCorruptZip
 	}
 	var all []*zip.File
-	cause, size := OtherKind, uint64(0)
+	cause, size := ReasonWrongFormat, uint64(0)
 	for _, f := range z.File {
-		switch ending := strings.ToLower(path.Ext(f.Name)); {
-		case hidden(path.Base(f.Name)):
-		case slices.Contains([]string{".ics", ".ical", ".vcs", ".vcf", ".vcard"}, ending):
-			all, size = append(all, f), size+min(f.UncompressedSize64, MaxImport)
-		case ending == ".csv" || f.Name == "xl/workbook.xml":
-			cause = Table
+		switch ext := strings.ToLower(path.Ext(f.Name)); {
+		case isHiddenName(path.Base(f.Name)):
+		case slices.Contains([]string{".ics", ".ical", ".vcs", ".vcf", ".vcard"}, ext):
+			all, size = append(all, f), size+min(f.UncompressedSize64, MaxImportBytes)
+		case ext == ".csv" || f.Name == "xl/workbook.xml":
+			cause = ReasonSpreadsheet
 		}
 	}
-	if size > maxUnpacked {
-		return nil, TooLarge
+	if size > maxUnpackedBytes {
+		return nil, ReasonTooLarge
 	}
 	if len(all) == 0 {
 		return nil, cause
@@ -114,44 +114,44 @@ func exportsIn(file *spooled) ([]*zip.File, error) {
 	return all, nil
 }
 
-// meteredReader fails once so many bytes were read.
-type meteredReader struct {
+// limitedReaderAt fails once so many bytes were read.
+type limitedReaderAt struct {
 	io.ReaderAt
-	left int
+	remaining int
 }
 
-func (m *meteredReader) ReadAt(b []byte, at int64) (int, error) {
-	if m.left -= len(b); m.left < 0 {
-		return 0, TooLarge
+func (m *limitedReaderAt) ReadAt(b []byte, at int64) (int, error) {
+	if m.remaining -= len(b); m.remaining < 0 {
+		return 0, ReasonTooLarge
 	}
 	return m.ReaderAt.ReadAt(b, at)
 }
 
-// unpack spools one file of a zip.
-func (o *Organizer) unpack(f *zip.File) (*spooled, error) {
-	if f.UncompressedSize64 > MaxImport { // package zip gives no more than is announced
-		return nil, TooLarge
+// extractZipFile spools one file of a zip.
+func (o *Organizer) extractZipFile(f *zip.File) (*spoolFile, error) {
+	if f.UncompressedSize64 > MaxImportBytes { // package zip gives no more than is announced
+		return nil, ReasonTooLarge
 	}
 	r, err := f.Open()
 	if err != nil {
-		return nil, Damaged
+		return nil, ReasonCorruptZip
 	}
 	defer r.Close()
-	file, err := o.spool(r)
-	if errors.Is(err, space.ErrCut) {
-		return nil, Damaged
+	file, err := o.spoolToDisk(r)
+	if errors.Is(err, space.ErrUploadTruncated) {
+		return nil, ReasonCorruptZip
 	}
 	return file, err
 }
 
-// spooled is a file that is being imported. It lies on disk without a name.
-type spooled struct {
+// spoolFile is a file that is being imported. It lies on disk without a name.
+type spoolFile struct {
 	*os.File
 	size int64
 }
 
-// spool copies up to MaxImport bytes to disk. Its errors are TooLarge, space.ErrCut and space.ErrFull.
-func (o *Organizer) spool(r io.Reader) (*spooled, error) {
+// spoolToDisk copies up to MaxImportBytes bytes to disk. Its errors are ReasonTooLarge, space.ErrUploadTruncated and space.ErrFull.
+func (o *Organizer) spoolToDisk(r io.Reader) (*spoolFile, error) {
 	f, err := os.CreateTemp(o.TempDir, "import-*")
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", space.ErrFull, err)
@@ -159,24 +159,24 @@ func (o *Organizer) spool(r io.Reader) (*spooled, error) {
 	err = os.Remove(f.Name())
 	var size int64
 	if err == nil {
-		size, err = io.Copy(struct{ io.Writer }{f}, io.LimitReader(r, MaxImport+1))
+		size, err = io.Copy(struct{ io.Writer }{f}, io.LimitReader(r, MaxImportBytes+1))
 	}
 	switch failed, onDisk := errors.AsType[*fs.PathError](err); {
 	case onDisk && failed.Path == f.Name():
 		err = fmt.Errorf("%w: %w", space.ErrFull, err)
 	case err != nil:
-		err = fmt.Errorf("%w: %w", space.ErrCut, err)
-	case size > MaxImport:
-		err = TooLarge
+		err = fmt.Errorf("%w: %w", space.ErrUploadTruncated, err)
+	case size > MaxImportBytes:
+		err = ReasonTooLarge
 	default:
-		return &spooled{f, size}, nil
+		return &spoolFile{f, size}, nil
 	}
 	f.Close()
 	return nil, err
 }
 
-// head returns the first bytes.
-func (s *spooled) head() []byte {
+// firstBytes returns the first bytes.
+func (s *spoolFile) firstBytes() []byte {
 	b := make([]byte, 4<<10)
 	n, _ := s.ReadAt(b, 0) // a later read meets the same error
 	return b[:n]

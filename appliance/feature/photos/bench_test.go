@@ -20,55 +20,55 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// kept is a space whose prints are in files.
-type kept struct{ *spacetest.Store }
+// storeWithShard is a space whose prints are in files.
+type storeWithShard struct{ *spacetest.Store }
 
-func (kept) Shard() ident.ShardID { return shard }
+func (storeWithShard) Shard() ident.ShardID { return testShard }
 
-// fifty returns a space of 50,000 photos in 180 folders, and a folder with their facts.
-func fifty(b *testing.B) (*desk, string) {
+// newLargeLibrary returns a space of 50,000 photos in 180 folders, and a folder with their facts.
+func newLargeLibrary(b *testing.B) (*testEnv, string) {
 	const n = 50_000
-	d, dir := newDesk(b), b.TempDir()
-	d.fs = space.New(space.Config{Store: kept{d.store}, Account: "ada"})
-	shelf := thumbstore.Open(thumbstore.Config{Path: filepath.Join(dir, shard.String())})
-	defer shelf.Close()
+	d, dir := newTestEnv(b), b.TempDir()
+	d.fs = space.New(space.Config{Store: storeWithShard{d.store}, Account: "ada"})
+	store := thumbstore.Open(thumbstore.Config{Path: filepath.Join(dir, testShard.String())})
+	defer store.Close()
 	folders := map[string]catalog.NodeID{}
 	for i := range n {
-		at := day(2011, 5, 1).Add(15 * 365 * 24 * time.Hour / n * time.Duration(i))
+		at := dateUTC(2011, 5, 1).Add(15 * 365 * 24 * time.Hour / n * time.Duration(i))
 		name := at.Format("/2006/01")
 		if _, made := folders[name]; !made {
-			folders[name] = must(d.fs.Stat(b.Context(), must(d.fs.ArriveFolder(b.Context(), name)))).Node
+			folders[name] = must(d.fs.Stat(b.Context(), must(d.fs.EnsureFolder(b.Context(), name)))).NodeID
 		}
 		op := catalog.Op{Kind: catalog.Put, Dir: folders[name], Name: at.Format("IMG_20060102_150405.jpg"), Content: &manifest.Content{Size: 1, Inline: []byte{1}}}
 		_, _, err := d.store.Write(b.Context(), "ada", op, 0)
-		d.check(err)
+		d.assertNoError(err)
 	}
-	list(b.Context(), d.fs, "/", func(f space.Info) {
-		content := uint64(thumbstore.KeyOf(f.Version))
-		shelf.Put(thumbstore.KeyOf(f.Version), thumbstore.Entry{Content: content, Width: 4000, Height: 3000}, []byte("a print"))
+	walkFiles(b.Context(), d.fs, "/", func(f space.Info) {
+		content := uint64(thumbstore.KeyForVersion(f.Version))
+		store.Put(thumbstore.KeyForVersion(f.Version), thumbstore.Entry{ContentHash: content, Width: 4000, Height: 3000}, []byte("a print"))
 	})
 	return d, dir
 }
 
-func list(ctx context.Context, fs *space.FS, dir string, each func(space.Info)) {
+func walkFiles(ctx context.Context, fs *space.FS, dir string, each func(space.Info)) {
 	for _, info := range must(fs.List(ctx, dir)) {
-		if info.Dir {
-			list(ctx, fs, info.Path, each)
+		if info.IsDir {
+			walkFiles(ctx, fs, info.Path, each)
 		} else {
 			each(info)
 		}
 	}
 }
 
-func heap() float64 {
+func heapMegabytes() float64 {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return float64(m.HeapAlloc) / 1e6
 }
 
-// busy runs a benchmark, and tells the processor's time, too: other programs do not change that.
-func busy(b *testing.B, name string, fn func()) {
+// runWithCPUTime runs a benchmark, and tells the processor's time, too: other programs do not change that.
+func runWithCPUTime(b *testing.B, name string, fn func()) {
 	b.Run(name, func(b *testing.B) {
 		used := func() time.Duration {
 			var u syscall.Rusage
@@ -86,49 +86,49 @@ func busy(b *testing.B, name string, fn func()) {
 }
 
 func BenchmarkFiftyThousand(b *testing.B) {
-	d, dir := fifty(b)
+	d, dir := newLargeLibrary(b)
 	start := func() { d.Library = photos.New(photos.Config{Dir: dir}) }
-	before := heap()
+	before := heapMegabytes()
 	start()
-	if n := d.order().Len(); n != 50_000 || d.order().Unread() > 0 {
-		b.Fatalf("%d photos, %d unread", n, d.order().Unread())
+	if n := d.mustTimeline().Len(); n != 50_000 || d.mustTimeline().CountWithoutMetadata() > 0 {
+		b.Fatalf("%d photos, %d unread", n, d.mustTimeline().CountWithoutMetadata())
 	}
-	b.Logf("order and facts stay in %.1f MB", heap()-before)
+	b.Logf("order and facts stay in %.1f MB", heapMegabytes()-before)
 	uploads := 0
-	busy(b, "floor: list all folders", func() { list(b.Context(), d.fs, "/", func(space.Info) {}) })
-	busy(b, "in order after a start", func() { start(); d.order() })
-	busy(b, "floor: list one folder", func() { must(d.fs.List(b.Context(), "/2026/01")) })
-	busy(b, "again after an upload", func() {
+	runWithCPUTime(b, "floor: list all folders", func() { walkFiles(b.Context(), d.fs, "/", func(space.Info) {}) })
+	runWithCPUTime(b, "in order after a start", func() { start(); d.mustTimeline() })
+	runWithCPUTime(b, "floor: list one folder", func() { must(d.fs.List(b.Context(), "/2026/01")) })
+	runWithCPUTime(b, "again after an upload", func() {
 		uploads++
-		d.put(fmt.Sprintf("/2026/01/%d.jpg", uploads), fmt.Append(nil, uploads))
-		d.order()
+		d.writeFile(fmt.Sprintf("/2026/01/%d.jpg", uploads), fmt.Append(nil, uploads))
+		d.mustTimeline()
 	})
-	busy(b, "floor: has it changed", func() { must(d.fs.Stat(b.Context(), "/")) })
-	busy(b, "page of 200", func() {
-		o := d.order()
+	runWithCPUTime(b, "floor: has it changed", func() { must(d.fs.Stat(b.Context(), "/")) })
+	runWithCPUTime(b, "page of 200", func() {
+		o := d.mustTimeline()
 		for i := range 200 {
 			o.At(20_000 + i)
 		}
 		o.Months()
 	})
-	busy(b, "search", func() { d.order().Where(photos.Filter{Words: "img 0713"}) })
-	path := d.order().At(20_000).Path
-	busy(b, "floor: find a file", func() { must(d.fs.Stat(b.Context(), path)) })
-	busy(b, "a kept print", func() { d.Print(b.Context(), d.fs, path) })
+	runWithCPUTime(b, "search", func() { d.mustTimeline().Where(photos.Filter{SearchText: "img 0713"}) })
+	path := d.mustTimeline().At(20_000).Path
+	runWithCPUTime(b, "floor: find a file", func() { must(d.fs.Stat(b.Context(), path)) })
+	runWithCPUTime(b, "a kept print", func() { d.Thumbnail(b.Context(), d.fs, path) })
 }
 
 // BenchmarkPrint makes that of 12 megapixels, in this process.
 func BenchmarkPrint(b *testing.B) {
-	d := newDesk(b)
-	d.put("/a.jpg", phototest.Photo{Width: 4000, Height: 3000, Grain: true}.JPEG())
+	d := newTestEnv(b)
+	d.writeFile("/a.jpg", phototest.Photo{Width: 4000, Height: 3000, WithNoise: true}.JPEG())
 	file := must(d.fs.Open(b.Context(), "/a.jpg"))
 	defer file.Close()
 	b.Logf("the photo has %d bytes", file.Info().Size)
-	busy(b, "floor: decode it", func() {
-		must(thumbnail.New(thumbnail.Config{}).Of(b.Context(), file, thumbnail.Size{Height: photos.PrintHeight}))
+	runWithCPUTime(b, "floor: decode it", func() {
+		must(thumbnail.New(thumbnail.Config{}).Generate(b.Context(), file, thumbnail.Size{Height: photos.ThumbnailHeight}))
 	})
-	busy(b, "print", func() {
-		_, _, err := photos.New(photos.Config{}).Print(b.Context(), d.fs, "/a.jpg")
-		d.check(err)
+	runWithCPUTime(b, "print", func() {
+		_, _, err := photos.New(photos.Config{}).Thumbnail(b.Context(), d.fs, "/a.jpg")
+		d.assertNoError(err)
 	})
 }

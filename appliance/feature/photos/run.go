@@ -18,53 +18,53 @@ import (
 // people will look at next, until ctx ends. While nothing changes it does nothing.
 func (l *Library) Run(ctx context.Context) error {
 	var all sync.WaitGroup
-	defer l.close()
+	defer l.closeAllSpaces()
 	defer all.Wait()
-	all.Go(func() { l.grant(ctx) })
-	tended := map[ident.ShardID]func(){}
+	all.Go(func() { l.runPrefetcher(ctx) })
+	workers := map[ident.ShardID]func(){}
 	for ctx.Err() == nil {
-		var news <-chan struct{}
+		var circleChanged <-chan struct{}
 		if l.cfg.Circle != nil {
-			news = l.cfg.Circle.News()
-			l.follow(ctx, tended)
+			circleChanged = l.cfg.Circle.CircleChanged()
+			l.reconcileWorkers(ctx, workers)
 		}
 		select {
-		case <-news:
-			pause(ctx, settle)
+		case <-circleChanged:
+			sleepContext(ctx, debounceDelay)
 		case <-ctx.Done():
 		}
 	}
-	for _, end := range tended {
-		end()
+	for _, stopWorker := range workers {
+		stopWorker()
 	}
 	return nil
 }
 
-// follow has each held space tended, and no other; tended has what ends that, and waits.
-func (l *Library) follow(ctx context.Context, tended map[ident.ShardID]func()) {
-	held, err := l.cfg.Circle.Held()
+// reconcileWorkers has each held space tended, and no other; tended has what ends that, and waits.
+func (l *Library) reconcileWorkers(ctx context.Context, workers map[ident.ShardID]func()) {
+	held, err := l.cfg.Circle.LocalSpaces()
 	if err != nil {
 		return // it is not known now
 	}
-	for id, end := range tended {
+	for id, stopWorker := range workers {
 		if !slices.Contains(held, id) {
-			end()
-			delete(tended, id)
+			stopWorker()
+			delete(workers, id)
 		}
 	}
 	for _, id := range held {
-		if tended[id] == nil {
+		if workers[id] == nil {
 			ctx, stop := context.WithCancel(ctx)
 			var running sync.WaitGroup
-			running.Go(func() { l.tend(ctx, l.cfg.Circle.View(id)) })
-			tended[id] = func() { stop(); running.Wait() }
+			running.Go(func() { l.maintainSpace(ctx, l.cfg.Circle.ReadOnlyView(id)) })
+			workers[id] = func() { stop(); running.Wait() }
 		}
 	}
-	l.clear(held)
+	l.removeStaleStores(held)
 }
 
-// clear removes the prints of spaces that are held no more.
-func (l *Library) clear(held []ident.ShardID) {
+// removeStaleStores removes the prints of spaces that are held no more.
+func (l *Library) removeStaleStores(held []ident.ShardID) {
 	files, _ := os.ReadDir(l.cfg.Dir) // there may be none
 	for _, f := range files {
 		name, _, _ := strings.Cut(f.Name(), ".")
@@ -73,7 +73,7 @@ func (l *Library) clear(held []ident.ShardID) {
 			continue
 		}
 		l.mu.Lock()
-		l.drop(l.open[space.Identity{Shard: id}])
+		l.evictSpace(l.spaces[space.Identity{Shard: id}])
 		l.mu.Unlock()
 		if err := os.Remove(filepath.Join(l.cfg.Dir, f.Name())); err != nil {
 			l.cfg.Logger.Warn("prints of another space stay", "shard", id, "err", err)
@@ -81,53 +81,53 @@ func (l *Library) clear(held []ident.ShardID) {
 	}
 }
 
-func (l *Library) close() {
+func (l *Library) closeAllSpaces() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.over = true
-	for _, c := range l.open {
-		l.drop(c)
+	l.closed = true
+	for _, c := range l.spaces {
+		l.evictSpace(c)
 	}
 }
 
 const (
-	settle    = 2 * time.Second  // after a change: more may come
-	lookAgain = 30 * time.Second // in long work, for newer photos
-	patient   = 10               // it pauses so many times as long as it took to find what to do
+	debounceDelay   = 2 * time.Second  // after a change: more may come
+	rescanInterval  = 30 * time.Second // in long work, for newer photos
+	scanPauseFactor = 10               // it pauses so many times as long as it took to find what to do
 
-	firstAgain = time.Minute // after an error; it doubles
-	lastAgain  = 6 * time.Hour
+	minRetryDelay = time.Minute // after an error; it doubles
+	maxRetryDelay = 6 * time.Hour
 )
 
-// tend keeps the prints of one space up with it, until ctx ends. News wake it, too: a copy
+// maintainSpace keeps the prints of one space up with it, until ctx ends. News wake it, too: a copy
 // that is yet to be made here tells of no change.
-func (l *Library) tend(ctx context.Context, fs *space.FS) {
-	var last round
-	for wait, again := settle, firstAgain; pause(ctx, wait); {
-		news := l.cfg.Circle.News()
-		r, err := l.round(ctx, fs, last)
-		last, wait = r, max(settle, patient*r.planned)
-		var later <-chan time.Time
+func (l *Library) maintainSpace(ctx context.Context, fs *space.FS) {
+	var last syncPass
+	for wait, retryDelay := debounceDelay, minRetryDelay; sleepContext(ctx, wait); {
+		circleChanged := l.cfg.Circle.CircleChanged()
+		r, err := l.runSyncPass(ctx, fs, last)
+		last, wait = r, max(debounceDelay, scanPauseFactor*r.scanDuration)
+		var retry <-chan time.Time
 		switch {
-		case errors.Is(err, errNewer) || ctx.Err() != nil:
+		case errors.Is(err, errRescanNeeded) || ctx.Err() != nil:
 			continue
 		case err != nil:
 			l.cfg.Logger.Debug("prints wait", "shard", fs.Identity().Shard, "err", err)
-			later, again = time.After(again), min(2*again, lastAgain)
+			retry, retryDelay = time.After(retryDelay), min(2*retryDelay, maxRetryDelay)
 		default:
-			again = firstAgain
+			retryDelay = minRetryDelay
 		}
 		select {
 		case <-r.changed:
-		case <-news:
-		case <-later:
+		case <-circleChanged:
+		case <-retry:
 		case <-ctx.Done():
 		}
 	}
 }
 
-// pause reports whether ctx has lasted for so long.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleepContext reports whether ctx has lasted for so long.
+func sleepContext(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

@@ -8,30 +8,30 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// MaxTitle is how many letters a title may have.
-const MaxTitle = 80
+// MaxTitleLength is how many letters a title may have.
+const MaxTitleLength = 80
 
-// ErrTitle says that a title is empty or too long.
-var ErrTitle = errors.New("not a possible title")
+// ErrInvalidTitle says that a title is empty or too long.
+var ErrInvalidTitle = errors.New("not a possible title")
 
 // CleanTitle returns a title on one line, as it is stored.
 func CleanTitle(title string) (string, error) {
-	if title = oneLine(title); title == "" || title != FitTitle(title) {
-		return "", ErrTitle
+	if title = collapseToOneLine(title); title == "" || title != TruncateTitle(title) {
+		return "", ErrInvalidTitle
 	}
 	return title, nil
 }
 
-// FitTitle makes a title of a name that nobody typed as one: it cuts what is too long.
-func FitTitle(name string) string {
-	letters := []rune(oneLine(name))
-	title := string(letters[:min(len(letters), MaxTitle)])
+// TruncateTitle makes a title of a name that nobody typed as one: it cuts what is too long.
+func TruncateTitle(name string) string {
+	runes := []rune(collapseToOneLine(name))
+	title := string(runes[:min(len(runes), MaxTitleLength)])
 	return strings.TrimSpace(strings.ToValidUTF8(title[:min(len(title), 255)], ""))
 }
 
-func oneLine(title string) string {
-	apart := func(r rune) bool {
+func collapseToOneLine(title string) string {
+	isSeparator := func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
 	}
-	return norm.NFC.String(strings.Join(strings.FieldsFunc(strings.ToValidUTF8(title, ""), apart), " "))
+	return norm.NFC.String(strings.Join(strings.FieldsFunc(strings.ToValidUTF8(title, ""), isSeparator), " "))
 }

@@ -12,61 +12,63 @@ import (
 	"redhen/appliance/account"
 )
 
-// MaxWrong is how many wrong passwords one link takes within an hour, at one box.
-const MaxWrong = 10
+// MaxWrongPasswordsPerHour is how many wrong passwords one link takes within an hour, at one box.
+const MaxWrongPasswordsPerHour = 10
 
 // Unlock checks a password, and returns what the browser is to show from then on. Errors are
-// account.ErrWrong and *account.SlowError.
+// account.ErrWrongCredentials and *account.ThrottledError.
 func (v *Visit) Unlock(ctx context.Context, password string) (proof string, err error) {
-	at, wait := v.links.tries.begin(v.Hash)
+	at, wait := v.manager.passwordLimiter.recordAttempt(v.Hash)
 	if wait > 0 {
-		return "", &account.SlowError{Wait: wait}
+		return "", &account.ThrottledError{Wait: wait}
 	}
-	right, err := v.links.cfg.Hasher.Check(ctx, v.Password, password)
-	if err == nil && !right {
-		return "", account.ErrWrong
+	correct, err := v.manager.cfg.Hasher.VerifyPassword(ctx, v.Password, password)
+	if err == nil && !correct {
+		return "", account.ErrWrongCredentials
 	}
-	if v.links.tries.undo(v.Hash, at); err != nil {
+	if v.manager.passwordLimiter.forgetAttempt(v.Hash, at); err != nil {
 		return "", err
 	}
-	return v.proof(), nil
+	return v.passwordProof(), nil
 }
 
-// proof holds at every box, until the link gets another password.
-func (v *Visit) proof() string { return hex.EncodeToString(mac(v.Password, "proof", v.Key)) }
-
-// Admits reports whether the link has no password, or Unlock has given this proof.
-func (v *Visit) Admits(proof string) bool {
-	return len(v.Password) == 0 || subtle.ConstantTimeCompare([]byte(proof), []byte(v.proof())) == 1
+// passwordProof holds at every box, until the link gets another password.
+func (v *Visit) passwordProof() string {
+	return hex.EncodeToString(computeMAC(v.Password, "proof", v.Key))
 }
 
-// tries are the passwords of the last hour that were wrong, or are being looked at.
-type tries struct {
-	mu sync.Mutex // guards at
-	at map[Hash][]time.Time
+// IsUnlockedBy reports whether the link has no password, or Unlock has given this proof.
+func (v *Visit) IsUnlockedBy(proof string) bool {
+	return len(v.Password) == 0 || subtle.ConstantTimeCompare([]byte(proof), []byte(v.passwordProof())) == 1
 }
 
-// begin counts one, or says how long it has to wait.
-func (t *tries) begin(link Hash) (at time.Time, wait time.Duration) {
+// attemptLimiter are the passwords of the last hour that were wrong, or are being looked at.
+type attemptLimiter struct {
+	mu       sync.Mutex // guards at
+	attempts map[KeyHash][]time.Time
+}
+
+// recordAttempt counts one, or says how long it has to wait.
+func (t *attemptLimiter) recordAttempt(link KeyHash) (at time.Time, wait time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	old := func(at time.Time) bool { return time.Since(at) >= time.Hour }
-	maps.DeleteFunc(t.at, func(_ Hash, list []time.Time) bool { return len(list) == 0 || old(list[len(list)-1]) })
-	if t.at == nil {
-		t.at = map[Hash][]time.Time{}
+	expired := func(at time.Time) bool { return time.Since(at) >= time.Hour }
+	maps.DeleteFunc(t.attempts, func(_ KeyHash, list []time.Time) bool { return len(list) == 0 || expired(list[len(list)-1]) })
+	if t.attempts == nil {
+		t.attempts = map[KeyHash][]time.Time{}
 	}
-	if t.at[link] = slices.DeleteFunc(t.at[link], old); len(t.at[link]) >= MaxWrong {
-		return at, time.Hour - time.Since(t.at[link][0])
+	if t.attempts[link] = slices.DeleteFunc(t.attempts[link], expired); len(t.attempts[link]) >= MaxWrongPasswordsPerHour {
+		return at, time.Hour - time.Since(t.attempts[link][0])
 	}
 	at = time.Now()
-	t.at[link] = append(t.at[link], at)
+	t.attempts[link] = append(t.attempts[link], at)
 	return at, 0
 }
 
-func (t *tries) undo(link Hash, at time.Time) {
+func (t *attemptLimiter) forgetAttempt(link KeyHash, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if i := slices.Index(t.at[link], at); i >= 0 {
-		t.at[link] = slices.Delete(t.at[link], i, i+1)
+	if i := slices.Index(t.attempts[link], at); i >= 0 {
+		t.attempts[link] = slices.Delete(t.attempts[link], i, i+1)
 	}
 }

@@ -10,57 +10,57 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// guard is the space of a site, for one maker.
-type guard struct {
-	files
+// guardedStore is the space of a site, for one maker.
+type guardedStore struct {
+	workFilter
 	shard ident.ShardID
-	// may asks the records whether the person is a maker still.
-	may   func() error
-	apart func() bool
+	// checkEditor asks the records whether the person is a maker still.
+	checkEditor   func() error
+	isPartitioned func() bool
 }
 
-var _ space.Holder = guard{}
+var _ space.LocalContentChecker = guardedStore{}
 
 // Shard tells which space it is.
-func (g guard) Shard() ident.ShardID { return g.shard }
+func (g guardedStore) Shard() ident.ShardID { return g.shard }
 
-// Holds implements space.Holder.
-func (g guard) Holds(ctx context.Context, c manifest.Content) bool {
-	h, ok := g.Store.(space.Holder)
-	return ok && h.Holds(ctx, c)
+// HasContentLocally implements space.LocalContentChecker.
+func (g guardedStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
+	h, ok := g.Store.(space.LocalContentChecker)
+	return ok && h.HasContentLocally(ctx, c)
 }
 
-func (g guard) allowed(ctx context.Context) error {
-	err := g.may()
-	if err == nil && publishing(ctx) && g.apart() {
-		return &space.Refusal{Is: space.ErrNeedsHouse, Code: "site-apart"}
+func (g guardedStore) checkWriteAllowed(ctx context.Context) error {
+	err := g.checkEditor()
+	if err == nil && isPublishing(ctx) && g.isPartitioned() {
+		return &space.CodedError{Cause: space.ErrTooFewHouses, Code: "site-apart"}
 	}
 	return err
 }
 
 // Upload implements space.Store.
-func (g guard) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
-	if err := g.allowed(ctx); err != nil {
+func (g guardedStore) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
+	if err := g.checkWriteAllowed(ctx); err != nil {
 		return manifest.Content{}, err
 	}
-	if working(ctx) {
+	if hasWorkAccess(ctx) {
 		return g.Store.Upload(ctx, r)
 	}
 	// One byte too many is enough for the refusal, which comes with the name.
-	return g.Store.Upload(ctx, space.Expect(io.LimitReader(r, MaxBytes+1), space.Expected(r)))
+	return g.Store.Upload(ctx, space.WithSizeHint(io.LimitReader(r, MaxBytes+1), space.SizeHint(r)))
 }
 
 // Write implements space.Store.
-func (g guard) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
-	err := g.allowed(ctx)
-	if err == nil && !working(ctx) {
-		err = g.fits(ctx, op)
+func (g guardedStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
+	err := g.checkWriteAllowed(ctx)
+	if err == nil && !hasWorkAccess(ctx) {
+		err = g.checkOpLimits(ctx, op)
 	}
-	if err == nil && !working(ctx) && op.Kind == catalog.Mkdir && op.Dir == catalog.Root && isWork("/"+op.Name) {
+	if err == nil && !hasWorkAccess(ctx) && op.Kind == catalog.Mkdir && op.Dir == catalog.Root && isWorkPath("/"+op.Name) {
 		err = space.ErrBadName
 	}
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	return g.Store.Write(ctx, author, op, insist)
+	return g.Store.Write(ctx, author, op, minCopies)
 }

@@ -12,48 +12,48 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-func TestTheLimitsHoldForEveryWayIn(t *testing.T) {
+func TestGuardedStore_EnforcesLimitsOnEveryOperation(t *testing.T) {
 	ctx, none := t.Context(), space.WriteOptions{}
-	g := guard{files: files{spacetest.New(t)}, may: func() error { return nil }}
+	g := guardedStore{workFilter: workFilter{spacetest.New(t)}, checkEditor: func() error { return nil }}
 	fs := space.New(space.Config{Store: g, Account: "ada"})
-	why := func(_ space.Answer, err error) error { return err }
-	put := func(p string) error { return why(fs.Put(ctx, p, strings.NewReader("x"), space.PutOptions{})) }
-	want := func(what string, err error, says string) {
+	errOf := func(_ space.WriteResult, err error) error { return err }
+	put := func(p string) error { return errOf(fs.Put(ctx, p, strings.NewReader("x"), space.PutOptions{})) }
+	want := func(what string, err error, message string) {
 		t.Helper()
-		if says == "" && err != nil || says != "" && (err == nil || !strings.Contains(space.Explain(err).What, says)) {
-			t.Fatalf("%s: %v; want %q", what, err, says)
+		if message == "" && err != nil || message != "" && (err == nil || !strings.Contains(space.ExplainError(err).Problem, message)) {
+			t.Fatalf("%s: %v; want %q", what, err, message)
 		}
 	}
-	for _, dir := range []string{Public, Public + "/deep", Next, Data, "/other"} {
-		want(dir, why(fs.Mkdir(ctx, dir, none)), "")
+	for _, dir := range []string{PublicDir, PublicDir + "/deep", DraftDir, DataDir, "/other"} {
+		want(dir, errOf(fs.Mkdir(ctx, dir, none)), "")
 	}
 	for i := range MaxFiles - 1 {
-		want("fill", why(fs.Put(Working(ctx), fmt.Sprint(Public, "/deep/", i), strings.NewReader("x"), space.PutOptions{})), "")
+		want("fill", errOf(fs.Put(WithWorkAccess(ctx), fmt.Sprint(PublicDir, "/deep/", i), strings.NewReader("x"), space.PutOptions{})), "")
 	}
-	const many = "5,000 files"
-	want("the last file", put(Public+"/last"), "")
-	want("one more", put(Public+"/more"), many)
-	want("a change", put(Public+"/last"), "")
-	want("a copy", why(fs.Copy(ctx, Public+"/last", Public+"/copy", space.CopyOptions{})), many)
-	want("a new name", why(fs.Move(ctx, Public+"/last", Public+"/deep/last", space.MoveOptions{})), "")
-	for _, p := range []string{Next + "/a", Data + "/a", "/other/a"} {
+	const tooManyFiles = "5,000 files"
+	want("the last file", put(PublicDir+"/last"), "")
+	want("one more", put(PublicDir+"/more"), tooManyFiles)
+	want("a change", put(PublicDir+"/last"), "")
+	want("a copy", errOf(fs.Copy(ctx, PublicDir+"/last", PublicDir+"/copy", space.CopyOptions{})), tooManyFiles)
+	want("a new name", errOf(fs.Move(ctx, PublicDir+"/last", PublicDir+"/deep/last", space.MoveOptions{})), "")
+	for _, p := range []string{DraftDir + "/a", DataDir + "/a", "/other/a"} {
 		want("beside a full site", put(p), "")
-		want("a move into it", why(fs.Move(ctx, p, Public+"/a", space.MoveOptions{})), many)
+		want("a move into it", errOf(fs.Move(ctx, p, PublicDir+"/a", space.MoveOptions{})), tooManyFiles)
 	}
-	want("a folder into it", why(fs.Move(ctx, "/other", Public+"/other", space.MoveOptions{})), many)
-	want("a move over a file", why(fs.Move(ctx, "/other/a", Public+"/deep/last", space.MoveOptions{Overwrite: true})), "")
-	gone, err := fs.Remove(ctx, Public+"/deep/0", none)
-	want("make room", errors.Join(err, put(Public+"/more")), "")
-	want("bring back", why(fs.Undo(ctx, gone.Info.Node, none)), many)
-	want("records do not count", why(fs.Move(ctx, Public+"/deep", Data+"/deep", space.MoveOptions{})), "")
+	want("a folder into it", errOf(fs.Move(ctx, "/other", PublicDir+"/other", space.MoveOptions{})), tooManyFiles)
+	want("a move over a file", errOf(fs.Move(ctx, "/other/a", PublicDir+"/deep/last", space.MoveOptions{Overwrite: true})), "")
+	removed, err := fs.Remove(ctx, PublicDir+"/deep/0", none)
+	want("make room", errors.Join(err, put(PublicDir+"/more")), "")
+	want("bring back", errOf(fs.RestoreFromTrash(ctx, removed.Info.NodeID, none)), tooManyFiles)
+	want("records do not count", errOf(fs.Move(ctx, PublicDir+"/deep", DataDir+"/deep", space.MoveOptions{})), "")
 
-	film := manifest.Content{Size: manifest.MaxHashes * chunk.Size, Chunks: make([]chunk.Hash, manifest.MaxHashes)}
-	for i := range MaxBytes/film.Size - 1 {
-		want("a film", why(fs.PutKept(ctx, fmt.Sprint(Public, "/film", i), film, space.PutOptions{})), "")
+	video := manifest.Content{Size: manifest.MaxHashes * chunk.MaxSize, Chunks: make([]chunk.Hash, manifest.MaxHashes)}
+	for i := range MaxBytes/video.Size - 1 {
+		want("a film", errOf(fs.PutStaged(ctx, fmt.Sprint(PublicDir, "/film", i), video, space.PutOptions{})), "")
 	}
-	want("a page", put(Public+"/page"), "")
-	want("one film too many", why(fs.PutKept(ctx, Public+"/film", film, space.PutOptions{})), "1 GB")
-	want("a file that grows", why(fs.PutKept(ctx, Public+"/more", film, space.PutOptions{})), "1 GB")
-	want("the film in the draft", why(fs.PutKept(ctx, Next+"/film", film, space.PutOptions{})), "")
-	want("a name of publishing's", put(Work+"x"), "name")
+	want("a page", put(PublicDir+"/page"), "")
+	want("one film too many", errOf(fs.PutStaged(ctx, PublicDir+"/film", video, space.PutOptions{})), "1 GB")
+	want("a file that grows", errOf(fs.PutStaged(ctx, PublicDir+"/more", video, space.PutOptions{})), "1 GB")
+	want("the film in the draft", errOf(fs.PutStaged(ctx, DraftDir+"/film", video, space.PutOptions{})), "")
+	want("a name of publishing's", put(WorkPrefix+"x"), "name")
 }

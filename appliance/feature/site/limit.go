@@ -17,120 +17,120 @@ const (
 	MaxBytes = 1 << 30
 )
 
-// Fits returns a refusal in words when a site cannot have so many files and bytes.
-func Fits(files int, bytes int64) error {
+// CheckLimits returns a refusal in words when a site cannot have so many files and bytes.
+func CheckLimits(files int, bytes int64) error {
 	switch {
 	case files > MaxFiles:
-		return &space.Refusal{Is: space.ErrTooMany, Code: "site-files"}
+		return &space.CodedError{Cause: space.ErrLimitExceeded, Code: "site-files"}
 	case bytes > MaxBytes:
-		return &space.Refusal{Is: space.ErrTooMany, Code: "site-bytes"}
+		return &space.CodedError{Cause: space.ErrLimitExceeded, Code: "site-bytes"}
 	}
 	return nil
 }
 
-// load is what something weighs against the limits.
-type load struct {
+// footprint is what something weighs against the limits.
+type footprint struct {
 	files int
 	bytes int64
 }
 
-// partOf returns the part of a site whose limits hold for a path: Public, Next, Data, or "/" for the rest.
-func partOf(p string) string {
-	for _, part := range []string{Public, Next, Data} {
-		if space.Within(p, part) {
-			return part
+// limitAreaOf returns the part of a site whose limits hold for a path: Public, Next, Data, or "/" for the rest.
+func limitAreaOf(p string) string {
+	for _, area := range []string{PublicDir, DraftDir, DataDir} {
+		if space.IsWithin(p, area) {
+			return area
 		}
 	}
 	return "/"
 }
 
-// fits refuses a write that would take a part of the site past its limits. Writes of one moment do not know of each other.
-func (g guard) fits(ctx context.Context, op catalog.Op) error {
+// checkOpLimits refuses a write that would take a part of the site past its limits. Writes of one moment do not know of each other.
+func (g guardedStore) checkOpLimits(ctx context.Context, op catalog.Op) error {
 	switch op.Kind {
 	case catalog.Put:
-		return g.fitsPut(ctx, op)
+		return g.checkPutLimits(ctx, op)
 	case catalog.Move:
-		return g.fitsMove(ctx, op)
+		return g.checkMoveLimits(ctx, op)
 	case catalog.Restore:
-		return g.fitsBack(ctx, op.Node)
+		return g.checkRestoreLimits(ctx, op.Node)
 	}
 	return nil
 }
 
-func (g guard) fitsPut(ctx context.Context, op catalog.Op) error {
+func (g guardedStore) checkPutLimits(ctx context.Context, op catalog.Op) error {
 	dir, err := g.Locate(ctx, op.Dir[:])
 	if errors.Is(err, catalog.ErrNotFound) { // it was replaced just now
-		dir.Path, err = Public, nil
+		dir.Path, err = PublicDir, nil
 	}
 	if err != nil {
 		return err
 	}
-	more := load{1, op.Content.Size}
+	delta := footprint{1, op.Content.Size}
 	if op.Node != catalog.Root {
 		if old, err := g.Locate(ctx, op.Node[:]); err == nil {
-			more = load{0, more.bytes - old.Entry.Size}
+			delta = footprint{0, delta.bytes - old.Entry.Size}
 		}
 	}
-	return g.takes(ctx, path.Join("/", dir.Path, op.Name), more)
+	return g.checkAreaLimits(ctx, path.Join("/", dir.Path, op.Name), delta)
 }
 
-func (g guard) fitsMove(ctx context.Context, op catalog.Op) error {
+func (g guardedStore) checkMoveLimits(ctx context.Context, op catalog.Op) error {
 	from, errFrom := g.Locate(ctx, op.Node[:])
 	dir, errTo := g.Locate(ctx, op.ToDir[:])
 	if err := errors.Join(errFrom, errTo); err != nil {
 		return err
 	}
 	to := path.Join("/", dir.Path, op.ToName)
-	if partOf(to) == partOf(from.Path) && !isWork(to) {
+	if limitAreaOf(to) == limitAreaOf(from.Path) && !isWorkPath(to) {
 		return nil
 	}
-	more := load{1, from.Entry.Size}
+	delta := footprint{1, from.Entry.Size}
 	if from.Entry.IsDir {
 		var err error
-		if more, err = g.weigh(ctx, from.Path, true); err != nil {
+		if delta, err = g.measure(ctx, from.Path, true); err != nil {
 			return err
 		}
 	}
-	if to == Public || to == Next {
-		return Fits(more.files, more.bytes)
+	if to == PublicDir || to == DraftDir {
+		return CheckLimits(delta.files, delta.bytes)
 	}
 	if old, err := g.Stat(ctx, to[1:]); err == nil && op.Overwrite && !old.IsDir {
-		more = load{more.files - 1, more.bytes - old.Size}
+		delta = footprint{delta.files - 1, delta.bytes - old.Size}
 	}
-	return g.takes(ctx, to, more)
+	return g.checkAreaLimits(ctx, to, delta)
 }
 
-// fitsBack counts a removed folder as one file: what is in it cannot be read before it is back.
-func (g guard) fitsBack(ctx context.Context, node catalog.NodeID) error {
+// checkRestoreLimits counts a removed folder as one file: what is in it cannot be read before it is back.
+func (g guardedStore) checkRestoreLimits(ctx context.Context, node catalog.NodeID) error {
 	if _, err := g.Locate(ctx, node[:]); err == nil {
 		return nil
 	}
-	rows, err := g.removed(ctx, "", 1, func(r catalog.Removed) bool { return r.Entry.Node == node })
+	rows, err := g.filterTrash(ctx, "", 1, func(r catalog.TrashEntry) bool { return r.Entry.Node == node })
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	return g.takes(ctx, path.Join("/", rows[0].Path), load{1, rows[0].Entry.Size})
+	return g.checkAreaLimits(ctx, path.Join("/", rows[0].Path), footprint{1, rows[0].Entry.Size})
 }
 
-// takes refuses more at a path than its part of the site has room for.
-func (g guard) takes(ctx context.Context, p string, more load) error {
-	if isWork(p) {
+// checkAreaLimits refuses more at a path than its part of the site has room for.
+func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta footprint) error {
+	if isWorkPath(p) {
 		return space.ErrBadName
 	}
-	part := partOf(p)
-	if more.files <= 0 && more.bytes <= 0 || g.farFromFull(ctx, more) {
+	area := limitAreaOf(p)
+	if delta.files <= 0 && delta.bytes <= 0 || g.isFarBelowLimits(ctx, delta) {
 		return nil
 	}
-	count := more.files > 0 && part != Data
-	has, err := g.weigh(ctx, part, count)
+	countFiles := delta.files > 0 && area != DataDir
+	current, err := g.measure(ctx, area, countFiles)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
-	return Fits(has.files+more.files, has.bytes+more.bytes)
+	return CheckLimits(current.files+delta.files, current.bytes+delta.bytes)
 }
 
-// farFromFull reports whether the whole space, with all its removed folders, would be within the limits. It reads no names.
-func (g guard) farFromFull(ctx context.Context, more load) bool {
+// isFarBelowLimits reports whether the whole space, with all its removed folders, would be within the limits. It reads no names.
+func (g guardedStore) isFarBelowLimits(ctx context.Context, delta footprint) bool {
 	counter, ok := g.Store.(interface {
 		Stats(context.Context) (catalog.Stats, error)
 	})
@@ -138,33 +138,33 @@ func (g guard) farFromFull(ctx context.Context, more load) bool {
 		return false
 	}
 	all, err := counter.Stats(ctx)
-	return err == nil && Fits(int(all.Files)+more.files, all.Bytes+more.bytes) == nil
+	return err == nil && CheckLimits(int(all.Files)+delta.files, all.Bytes+delta.bytes) == nil
 }
 
-// weigh adds up a folder; for the top, what is in no part of its own. Without count, files may be too few.
-func (g guard) weigh(ctx context.Context, dir string, count bool) (sum load, err error) {
-	if !count && dir != "/" {
+// measure adds up a folder; for the top, what is in no part of its own. Without count, files may be too few.
+func (g guardedStore) measure(ctx context.Context, dir string, countFiles bool) (sum footprint, err error) {
+	if !countFiles && dir != "/" {
 		sum.bytes, err = g.Size(ctx, dir[1:])
 		return sum, err
 	}
 	for from, more := "", true; more; {
-		list, err := g.List(ctx, strings.TrimPrefix(dir, "/"), from, page)
+		list, err := g.List(ctx, strings.TrimPrefix(dir, "/"), from, listPageSize)
 		if err != nil {
 			return sum, err
 		}
 		for _, e := range list {
-			one, p := load{1, e.Size}, space.Join(dir, e.Name)
-			if from = e.Name; dir == "/" && partOf(p) != "/" {
+			one, p := footprint{1, e.Size}, space.Join(dir, e.Name)
+			if from = e.Name; dir == "/" && limitAreaOf(p) != "/" {
 				continue
 			}
 			if e.IsDir {
-				if one, err = g.weigh(ctx, p, count); err != nil {
+				if one, err = g.measure(ctx, p, countFiles); err != nil {
 					return sum, err
 				}
 			}
-			sum = load{sum.files + one.files, sum.bytes + one.bytes}
+			sum = footprint{sum.files + one.files, sum.bytes + one.bytes}
 		}
-		more = len(list) == page
+		more = len(list) == listPageSize
 	}
 	return sum, nil
 }

@@ -12,29 +12,29 @@ type Visit struct {
 	Site Site
 	// Path is what is asked for, from the top of the site: "/" or "/a/b", unescaped, and not cleaned.
 	Path string
-	// Base is the top of the site in this visitor's addresses, with a slash at its end: "/" at a host
+	// BasePath is the top of the site in this visitor's addresses, with a slash at its end: "/" at a host
 	// name of its own, else "/~eggs/" and perhaps a ticket.
-	Base string
+	BasePath string
 	// Origin is what stands before Base, such as "https://eggs.hens.example".
 	Origin string
-	// Draft says that a maker looks at Next instead of Public.
-	Draft bool
-	// Who is a person of the circle who has shown the site who they are, and Called their name for
+	// IsDraft says that a maker looks at Next instead of Public.
+	IsDraft bool
+	// User is a person of the circle who has shown the site who they are, and Called their name for
 	// friends. Both are empty for all others.
-	Who    ident.AccountID
-	Called string
-	// Ask is the address at which a person of the circle shows who they are, and comes back.
-	Ask string
-	// Words are in the visitor's language.
-	Words *i18n.Words
+	User        ident.AccountID
+	DisplayName string
+	// LoginURL is the address at which a person of the circle shows who they are, and comes back.
+	LoginURL string
+	// Translator are in the visitor's language.
+	Translator *i18n.Translator
 }
 
-// Top is the folder that the visitor gets.
-func (v Visit) Top() string {
-	if v.Draft {
-		return Next
+// RootDir is the folder that the visitor gets.
+func (v Visit) RootDir() string {
+	if v.IsDraft {
+		return DraftDir
 	}
-	return Public
+	return PublicDir
 }
 
 // Server answers visits. The headers that keep a site from the circle's pages are set before, and it leaves them.

@@ -1,7 +1,7 @@
 package thumbnail
 
-// MaxSide is the longest side of a small picture, in pixels.
-const MaxSide = 4096
+// MaxSidePixels is the longest side of a small picture, in pixels.
+const MaxSidePixels = 4096
 
 // Size is the frame of a small picture, in pixels. Sides are rounded up to a few steps, so
 // that the picture may be larger than was asked for; it is never larger than its original.
@@ -14,26 +14,26 @@ type Size struct {
 	Crop bool
 }
 
-// stepped is the size that is made for s.
-func (s Size) stepped() Size {
+// roundedUp is the size that is made for s.
+func (s Size) roundedUp() Size {
 	if !s.Crop {
-		return Size{Width: step(s.Width), Height: step(s.Height)}
+		return Size{Width: roundUpSide(s.Width), Height: roundUpSide(s.Height)}
 	}
 	long := max(s.Width, s.Height)
 	side := func(n int) int {
 		if n <= 0 {
-			return step(long)
+			return roundUpSide(long)
 		}
-		return max(1, int(float64(n)/float64(long)*float64(step(long))+0.5))
+		return max(1, int(float64(n)/float64(long)*float64(roundUpSide(long))+0.5))
 	}
 	return Size{side(s.Width), side(s.Height), true}
 }
 
-func step(side int) int {
+func roundUpSide(side int) int {
 	for _, s := range [...]int{64, 128, 256, 320, 384, 512, 768, 1024, 1280, 1600, 2048, 2560, 3072} {
 		if 0 < side && side <= s {
 			return s
 		}
 	}
-	return MaxSide
+	return MaxSidePixels
 }

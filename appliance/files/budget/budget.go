@@ -15,41 +15,43 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Total is the budget of a box in bytes. It leaves a 512 MB board room for everything else.
-const Total = large + small
+// TotalBytes is the budget of a box in bytes. It leaves a 512 MB board room for everything else.
+const TotalBytes = largePoolBytes + smallPoolBytes
 
 const (
-	large = 128 << 20
-	// small is set apart for reservations of up to smallRequest, so that they never wait behind large ones.
-	small        = 32 << 20
-	smallRequest = 1 << 20
+	largePoolBytes = 128 << 20
+	// smallPoolBytes is set apart for reservations of up to maxSmallReservation, so that they never wait behind large ones.
+	smallPoolBytes      = 32 << 20
+	maxSmallReservation = 1 << 20
 
-	maxWait = 10 * time.Second
+	reserveTimeout = 10 * time.Second
 )
 
 var (
-	// ErrSpent says that other requests use the whole budget.
-	ErrSpent = errors.New("memory budget is spent")
-	// ErrTooLarge says that a body is longer than the limit.
-	ErrTooLarge = errors.New("body is too large")
+	// ErrExhausted says that other requests use the whole budget.
+	ErrExhausted = errors.New("memory budget is spent")
+	// ErrBodyTooLarge says that a body is longer than the limit.
+	ErrBodyTooLarge = errors.New("body is too large")
 )
 
 // Budget is shared by all frontends of a box. It is safe for concurrent use.
-type Budget struct{ large, small *semaphore.Weighted }
+type Budget struct{ largePool, smallPool *semaphore.Weighted }
 
 // New returns an unspent budget.
-func New() *Budget { return &Budget{semaphore.NewWeighted(large), semaphore.NewWeighted(small)} }
+func New() *Budget {
+	return &Budget{semaphore.NewWeighted(largePoolBytes), semaphore.NewWeighted(smallPoolBytes)}
+}
 
 // reservation is what one request holds.
 type reservation struct {
 	budget *Budget
 
-	mu   sync.Mutex // guards what follows
-	size int64
-	over bool
+	mu          sync.Mutex // guards what follows
+	size        int64
+	requestDone bool
 }
 
-type key struct{}
+type reservationKey struct{}
 
 // Handler lets the requests of next call Reserve.
 func (b *Budget) Handler(next http.Handler) http.Handler {
@@ -59,63 +61,63 @@ func (b *Budget) Handler(next http.Handler) http.Handler {
 			held.mu.Lock()
 			defer held.mu.Unlock()
 			held.release()
-			held.over = true
+			held.requestDone = true
 		}()
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), key{}, held)))
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), reservationKey{}, held)))
 	})
 }
 
-func (r *reservation) pool(size int64) *semaphore.Weighted {
-	if size <= smallRequest {
-		return r.budget.small
+func (r *reservation) poolFor(size int64) *semaphore.Weighted {
+	if size <= maxSmallReservation {
+		return r.budget.smallPool
 	}
-	return r.budget.large
+	return r.budget.largePool
 }
 
 func (r *reservation) release() {
-	r.pool(r.size).Release(r.size)
+	r.poolFor(r.size).Release(r.size)
 	r.size = 0
 }
 
 // Reserve raises the reservation of the request to size bytes. Reservations do not add up, because
-// a request handles one document at a time. It returns ErrSpent after ten seconds of waiting, and
+// a request handles one document at a time. It returns ErrExhausted after ten seconds of waiting, and
 // does nothing outside a request.
 func Reserve(ctx context.Context, size int64) error {
-	r, ok := ctx.Value(key{}).(*reservation)
+	r, ok := ctx.Value(reservationKey{}).(*reservation)
 	if !ok {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if size = min(size, large); size <= r.size || r.over {
+	if size = min(size, largePoolBytes); size <= r.size || r.requestDone {
 		return nil
 	}
 	r.release() // two requests that hold a part each would wait for each other
-	wait, cancel := context.WithTimeout(ctx, maxWait)
+	wait, cancel := context.WithTimeout(ctx, reserveTimeout)
 	defer cancel()
-	if r.pool(size).Acquire(wait, size) != nil {
-		return errors.Join(ErrSpent, ctx.Err())
+	if r.poolFor(size).Acquire(wait, size) != nil {
+		return errors.Join(ErrExhausted, ctx.Err())
 	}
 	r.size = size
 	return nil
 }
 
-// ForText estimates the memory that parsing so many bytes of XML, iCalendar or vCard takes: some
+// EstimateParseMemory estimates the memory that parsing so many bytes of XML, iCalendar or vCard takes: some
 // copies of the text, and a record for each line or element. The parsers limit the number of those.
-func ForText(size int64) int64 { return 4*size + min(40*size, 40<<20) }
+func EstimateParseMemory(size int64) int64 { return 4*size + min(40*size, 40<<20) }
 
-// ReadText reads a body of at most limit bytes, after reserving ForText of its size. size is the
+// ReadText reads a body of at most limit bytes, after reserving EstimateParseMemory of its size. size is the
 // announced length, or negative if there is none.
 func ReadText(ctx context.Context, body io.Reader, size, limit int64) ([]byte, error) {
 	if size > limit {
-		return nil, ErrTooLarge
+		return nil, ErrBodyTooLarge
 	}
 	var text []byte
-	for _, room := range []int64{max(size, min(limit, 16<<10)), limit} { // most bodies without a length are short
-		if err := Reserve(ctx, ForText(room)); err != nil {
+	for _, capacity := range []int64{max(size, min(limit, 16<<10)), limit} { // most bodies without a length are short
+		if err := Reserve(ctx, EstimateParseMemory(capacity)); err != nil {
 			return nil, err
 		}
-		text = append(make([]byte, 0, room+1), text...)
+		text = append(make([]byte, 0, capacity+1), text...)
 		for len(text) < cap(text) {
 			n, err := body.Read(text[len(text):cap(text)])
 			if text = text[:len(text)+n]; err == io.EOF && int64(len(text)) <= limit {
@@ -125,5 +127,5 @@ func ReadText(ctx context.Context, body io.Reader, size, limit int64) ([]byte, e
 			}
 		}
 	}
-	return nil, ErrTooLarge
+	return nil, ErrBodyTooLarge
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// serve runs fn as a request under the budget.
-func serve(b *Budget, fn func(ctx context.Context)) {
+// runAsRequest runs fn as a request under the budget.
+func runAsRequest(b *Budget, fn func(ctx context.Context)) {
 	b.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { fn(r.Context()) })).
 		ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("PUT", "/", nil))
 }
@@ -24,23 +24,23 @@ func TestReserve_WaitsAndThenRefuses(t *testing.T) {
 		b, began := New(), time.Now()
 		reserve := func(size int64, want error, at time.Duration) {
 			t.Helper()
-			serve(b, func(ctx context.Context) {
+			runAsRequest(b, func(ctx context.Context) {
 				if err := Reserve(ctx, size); !errors.Is(err, want) || time.Since(began) != at {
 					t.Errorf("%d bytes: %v after %v, want %v after %v", size, err, time.Since(began), want, at)
 				}
 			})
 		}
-		go serve(b, func(ctx context.Context) {
-			if err := errors.Join(Reserve(ctx, large/2), Reserve(ctx, large-1), Reserve(ctx, 1)); err != nil {
+		go runAsRequest(b, func(ctx context.Context) {
+			if err := errors.Join(Reserve(ctx, largePoolBytes/2), Reserve(ctx, largePoolBytes-1), Reserve(ctx, 1)); err != nil {
 				t.Errorf("the reservations of one request add up: %v", err)
 			}
-			time.Sleep(maxWait + time.Second)
+			time.Sleep(reserveTimeout + time.Second)
 		})
 		synctest.Wait()
-		reserve(smallRequest, nil, 0)
-		reserve(smallRequest+1, ErrSpent, maxWait)
-		reserve(10*Total, nil, maxWait+time.Second) // it gets all that there is
-		reserve(large, nil, maxWait+time.Second)
+		reserve(maxSmallReservation, nil, 0)
+		reserve(maxSmallReservation+1, ErrExhausted, reserveTimeout)
+		reserve(10*TotalBytes, nil, reserveTimeout+time.Second) // it gets all that there is
+		reserve(largePoolBytes, nil, reserveTimeout+time.Second)
 	})
 }
 
@@ -51,7 +51,7 @@ func TestReadText(t *testing.T) {
 		for _, announced := range []int64{-1, int64(size), 1} {
 			for _, body := range []io.Reader{strings.NewReader(text), iotest.DataErrReader(strings.NewReader(text))} {
 				got, err := ReadText(t.Context(), body, announced, limit)
-				if size > limit && !errors.Is(err, ErrTooLarge) || size <= limit && (err != nil || string(got) != text) {
+				if size > limit && !errors.Is(err, ErrBodyTooLarge) || size <= limit && (err != nil || string(got) != text) {
 					t.Errorf("%d bytes, announced as %d: got %d, %v", size, announced, len(got), err)
 				}
 			}

@@ -1,5 +1,5 @@
 package space
 
-// AppProp is a property of the top folder. It is there once an app has sent a file: a password that was
+// AppUploadedProp is a property of the top folder. It is there once an app has sent a file: a password that was
 // made for one does not say that anything arrives.
-const AppProp = "redhen:app"
+const AppUploadedProp = "redhen:app"

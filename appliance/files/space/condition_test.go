@@ -11,21 +11,21 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// overtaken has another write stand in the log in front of each.
-type overtaken struct {
+// racingStore has another write stand in the log in front of each.
+type racingStore struct {
 	*spacetest.Store
-	first func()
+	beforeWrite func()
 }
 
-func (o overtaken) Write(ctx context.Context, by ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
-	o.first()
-	return o.Store.Write(ctx, by, op, insist)
+func (o racingStore) Write(ctx context.Context, by ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
+	o.beforeWrite()
+	return o.Store.Write(ctx, by, op, minCopies)
 }
 
-func TestAFoldersIfMatchIsJudgedByTheLog(t *testing.T) {
+func TestRemove_FolderIfMatchIsCheckedOnApply(t *testing.T) {
 	ctx, store := t.Context(), spacetest.New(t)
 	ann := space.New(space.Config{Store: store, Account: "ann", Now: store.Now})
-	bob := space.New(space.Config{Account: "bob", Now: store.Now, Store: overtaken{store, func() {
+	bob := space.New(space.Config{Account: "bob", Now: store.Now, Store: racingStore{store, func() {
 		if _, err := ann.Put(ctx, "/d/new", strings.NewReader("x"), space.PutOptions{}); err != nil {
 			t.Fatal(err)
 		}

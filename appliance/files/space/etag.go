@@ -9,16 +9,16 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// tagOf returns a version as the inside of an ETag: the box's key, incarnation and
+// encodeVersionTag returns a version as the inside of an ETag: the box's key, incarnation and
 // number in base64url, 58 characters or a few more. It is short because programs have
 // little room for what they send back: litmus, and others built on neon, cut an If
 // header of two ETags at 200 bytes.
-func tagOf(id catalog.WriteID) string {
+func encodeVersionTag(id catalog.WriteID) string {
 	key := id.Box.PublicKey()
 	if key == nil {
 		return id.String() // no box of ours; it is a name in a test
 	}
-	b := binary.BigEndian.AppendUint64(key[:len(key):len(key)], id.Inc)
+	b := binary.BigEndian.AppendUint64(key[:len(key):len(key)], id.Incarnation)
 	return base64.RawURLEncoding.EncodeToString(binary.AppendUvarint(b, id.Seq))
 }
 
@@ -37,8 +37,8 @@ func parseETag(tag string) (id catalog.WriteID, err error) {
 		return id, ErrPrecondition
 	}
 	seq, n := binary.Uvarint(b[keyAndInc:])
-	id = catalog.WriteID{Box: ident.BoxIDOf(b[:32]), Inc: binary.BigEndian.Uint64(b[32:]), Seq: seq}
-	if n != len(b)-keyAndInc || seq == 0 || tagOf(id) != tag {
+	id = catalog.WriteID{Box: ident.BoxIDFromPublicKey(b[:32]), Incarnation: binary.BigEndian.Uint64(b[32:]), Seq: seq}
+	if n != len(b)-keyAndInc || seq == 0 || encodeVersionTag(id) != tag {
 		return catalog.WriteID{}, ErrPrecondition
 	}
 	return id, nil

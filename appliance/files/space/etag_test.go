@@ -9,14 +9,14 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-func TestETagsComeBackAndAreShort(t *testing.T) {
+func TestETag_RoundTripsAndIsShort(t *testing.T) {
 	key, err := ident.KeyFromSeed(bytes.Repeat([]byte{7}, 32))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, id := range []catalog.WriteID{
-		{Box: key.BoxID(), Inc: 1, Seq: 1}, {Box: key.BoxID(), Inc: math.MaxUint64, Seq: 1 << 20},
-		{Box: key.BoxID(), Inc: 5, Seq: math.MaxUint64}, {Box: "a box of a test", Inc: 1, Seq: 2},
+		{Box: key.BoxID(), Incarnation: 1, Seq: 1}, {Box: key.BoxID(), Incarnation: math.MaxUint64, Seq: 1 << 20},
+		{Box: key.BoxID(), Incarnation: 5, Seq: math.MaxUint64}, {Box: "a box of a test", Incarnation: 1, Seq: 2},
 	} {
 		tag := Info{Version: id}.ETag()
 		got, err := parseETag(tag)

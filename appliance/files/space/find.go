@@ -14,16 +14,16 @@ func (f *FS) Find(ctx context.Context, dir string, q catalog.Query) iter.Seq2[In
 	return func(yield func(Info, error) bool) {
 		dir, err := Clean(dir)
 		for more := true; more && err == nil; {
-			var found []catalog.Found
-			found, more, err = f.cfg.Store.Find(ctx, dir[1:], q, page)
+			var found []catalog.SearchResult
+			found, more, err = f.cfg.Store.Find(ctx, dir[1:], q, listPageSize)
 			for _, x := range found {
-				if q = q.Behind(x.Entry); !yield(infoOfFound(x), nil) {
+				if q = q.NextPage(x.Entry); !yield(infoFromFound(x), nil) {
 					return
 				}
 			}
 		}
 		if err != nil {
-			yield(Info{}, fromStore(err))
+			yield(Info{}, mapStoreError(err))
 		}
 	}
 }
@@ -32,9 +32,9 @@ func (f *FS) Find(ctx context.Context, dir string, q catalog.Query) iter.Seq2[In
 func (f *FS) Locate(ctx context.Context, prefix []byte) (Info, error) {
 	found, err := f.cfg.Store.Locate(ctx, prefix)
 	if err != nil {
-		return Info{}, fromStore(err)
+		return Info{}, mapStoreError(err)
 	}
-	return infoOfFound(found), nil
+	return infoFromFound(found), nil
 }
 
 // Size returns the bytes of a file, or of all files below a directory.
@@ -44,7 +44,9 @@ func (f *FS) Size(ctx context.Context, p string) (int64, error) {
 		return 0, err
 	}
 	size, err := f.cfg.Store.Size(ctx, p[1:])
-	return size, fromStore(err)
+	return size, mapStoreError(err)
 }
 
-func infoOfFound(x catalog.Found) Info { return infoOf("/"+strings.TrimPrefix(x.Path, "/"), x.Entry) }
+func infoFromFound(x catalog.SearchResult) Info {
+	return infoFromEntry("/"+strings.TrimPrefix(x.Path, "/"), x.Entry)
+}

@@ -5,53 +5,55 @@ import (
 	"sync"
 )
 
-// Folders makes the directories of files that arrive side by side, each once: else all of them would ask
+// FolderCreator makes the directories of files that arrive side by side, each once: else all of them would ask
 // for it, and wait for each other's refusal. It remembers for as long as it lives, and is safe for concurrent use.
-type Folders struct {
+type FolderCreator struct {
 	fs *FS
 
-	mu   sync.Mutex // guards made
-	made map[string]*making
+	mu    sync.Mutex // guards made
+	calls map[string]*mkdirCall
 }
 
-type making struct {
-	over chan struct{} // closed when the rest is set
-	at   string
+type mkdirCall struct {
+	done chan struct{} // closed when the rest is set
+	path string
 	err  error
 }
 
-// Folders returns one that has made none.
-func (f *FS) Folders() *Folders { return &Folders{fs: f, made: map[string]*making{}} }
+// NewFolderCreator returns one that has made none.
+func (f *FS) NewFolderCreator() *FolderCreator {
+	return &FolderCreator{fs: f, calls: map[string]*mkdirCall{}}
+}
 
-// Arrive is ArriveFolder. The context of the first who asks for a directory counts for all.
-func (d *Folders) Arrive(ctx context.Context, p string) (string, error) {
+// EnsureFolder is EnsureFolder. The context of the first who asks for a directory counts for all.
+func (d *FolderCreator) EnsureFolder(ctx context.Context, p string) (string, error) {
 	p, err := Clean(p)
 	if err != nil || p == "/" {
 		return p, err
 	}
-	if tooDeep(p) {
+	if isTooDeep(p) {
 		return "", ErrTooDeep
 	}
 	d.mu.Lock()
-	m, begun := d.made[p]
-	if !begun {
-		m = &making{over: make(chan struct{})}
-		d.made[p] = m
+	m, started := d.calls[p]
+	if !started {
+		m = &mkdirCall{done: make(chan struct{})}
+		d.calls[p] = m
 	}
 	d.mu.Unlock()
-	if !begun {
-		m.at, m.err = d.make(ctx, p)
-		close(m.over)
+	if !started {
+		m.path, m.err = d.createWithParents(ctx, p)
+		close(m.done)
 	}
-	<-m.over
-	return m.at, m.err
+	<-m.done
+	return m.path, m.err
 }
 
-func (d *Folders) make(ctx context.Context, p string) (string, error) {
+func (d *FolderCreator) createWithParents(ctx context.Context, p string) (string, error) {
 	dir, name := Split(p)
-	dir, err := d.Arrive(ctx, dir)
+	dir, err := d.EnsureFolder(ctx, dir)
 	if err != nil {
 		return "", err
 	}
-	return d.fs.folderIn(ctx, dir, name)
+	return d.fs.ensureSubfolder(ctx, dir, name)
 }

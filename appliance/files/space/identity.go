@@ -26,21 +26,21 @@ func (f *FS) Identity() Identity {
 // ReadOnly reports whether every write is refused.
 func (f *FS) ReadOnly() bool { return f.cfg.ReadOnly }
 
-// MayChange reports whether the account may change, move or remove a file of an author.
-func (f *FS) MayChange(author ident.AccountID) bool {
-	return !f.cfg.ReadOnly && (!f.cfg.OwnOnly || author == f.cfg.Account)
+// CanModify reports whether the account may change, move or remove a file of an author.
+func (f *FS) CanModify(author ident.AccountID) bool {
+	return !f.cfg.ReadOnly && (!f.cfg.OwnFilesOnly || author == f.cfg.Account)
 }
 
-// Content returns what a file has in common with all that have the same bytes, and its
+// StatWithFingerprint returns what a file has in common with all that have the same bytes, and its
 // description. No byte of it is read.
-func (f *FS) Content(ctx context.Context, p string) (manifest.Print, Info, error) {
+func (f *FS) StatWithFingerprint(ctx context.Context, p string) (manifest.Fingerprint, Info, error) {
 	p, err := Clean(p)
 	if err != nil {
-		return manifest.Print{}, Info{}, err
+		return manifest.Fingerprint{}, Info{}, err
 	}
 	e, err := f.stat(ctx, p)
 	if err != nil {
-		return manifest.Print{}, Info{}, err
+		return manifest.Fingerprint{}, Info{}, err
 	}
-	return e.Content.Print(), infoOf(p, e), nil
+	return e.Content.Fingerprint(), infoFromEntry(p, e), nil
 }

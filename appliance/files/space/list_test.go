@@ -10,13 +10,13 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// switching is a store that switches to level 2 behind the first page of a list.
-type switching struct{ *spacetest.Store }
+// upgradingStore is a store that switches to level 2 behind the first page of a list.
+type upgradingStore struct{ *spacetest.Store }
 
-func (s switching) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
+func (s upgradingStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
 	if from != "" && s.Level == 1 {
 		s.Level = 2
-		if _, _, err := s.Write(ctx, "", catalog.Op{Kind: catalog.Tidy}, 0); err != nil {
+		if _, _, err := s.Write(ctx, "", catalog.Op{Kind: catalog.Cleanup}, 0); err != nil {
 			return nil, err
 		}
 	}
@@ -24,7 +24,7 @@ func (s switching) List(ctx context.Context, path, from string, limit int) ([]ca
 }
 
 // "ß" is the last name at level 1, and the first at level 2.
-func TestAListMissesNothingWhileNamesAreConverted(t *testing.T) {
+func TestList_MissesNothingDuringFormatConversion(t *testing.T) {
 	store := spacetest.New(t)
 	store.Level = 1
 	names := []string{"ß"}
@@ -36,7 +36,7 @@ func TestAListMissesNothingWhileNamesAreConverted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got, err := space.New(space.Config{Store: switching{store}}).List(t.Context(), "/")
+	got, err := space.New(space.Config{Store: upgradingStore{store}}).List(t.Context(), "/")
 	if err != nil || len(got) != len(names) || got[0].Name != "ß" {
 		t.Errorf("got %d names of %d, %v", len(got), len(names), err)
 	}

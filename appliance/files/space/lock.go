@@ -18,8 +18,8 @@ type Lock struct {
 	// Token names the lock; who knows it may write.
 	Token string
 	// Path is what is locked; Deep, everything below it too.
-	Path string
-	Deep bool
+	Path      string
+	Recursive bool
 	// Owner is what the program said of itself.
 	Owner string
 	// Author is the account that took the lock.
@@ -31,122 +31,122 @@ type Lock struct {
 }
 
 // Covers reports whether the lock protects the path.
-func (l Lock) Covers(p string) bool { return p == l.Path || l.Deep && Within(p, l.Path) }
+func (l Lock) Covers(p string) bool { return p == l.Path || l.Recursive && IsWithin(p, l.Path) }
 
 // LockOptions are the wishes of a Lock.
 type LockOptions struct {
-	// Deep locks everything below the path too.
-	Deep bool
+	// Recursive locks everything below the path too.
+	Recursive bool
 	// Owner is what the program says of itself.
 	Owner string
-	// For is how long the lock lives without a Refresh.
-	For time.Duration
+	// Timeout is how long the lock lives without a Refresh.
+	Timeout time.Duration
 }
 
 // Locks returns the locks of the space that have not ended.
 func (f *FS) Locks(ctx context.Context) ([]Lock, error) {
 	stored, err := f.cfg.Store.Locks(ctx)
 	if err != nil {
-		return nil, fromStore(err)
+		return nil, mapStoreError(err)
 	}
 	var locks []Lock
 	now := f.cfg.Now()
 	for _, l := range stored {
-		if expires := timeOf(l.Expires); now.Before(expires) {
-			locks = append(locks, Lock{Token: l.Token, Path: "/" + strings.TrimPrefix(l.Path, "/"), Deep: !l.Depth0, Owner: l.Owner, Author: l.Author, Expires: expires, node: l.Node})
+		if expires := timeFromMillis(l.Expires); now.Before(expires) {
+			locks = append(locks, Lock{Token: l.Token, Path: "/" + strings.TrimPrefix(l.Path, "/"), Recursive: !l.Depth0, Owner: l.Owner, Author: l.Author, Expires: expires, node: l.Node})
 		}
 	}
 	return locks, nil
 }
 
 // Lock locks what has the path; ErrLocked when another lock is in the way.
-func (f *FS) Lock(ctx context.Context, p string, opt LockOptions) (Lock, Answer, error) {
+func (f *FS) Lock(ctx context.Context, p string, opt LockOptions) (Lock, WriteResult, error) {
 	p, err := Clean(p)
 	if err != nil {
-		return Lock{}, Answer{}, err
+		return Lock{}, WriteResult{}, err
 	}
-	l := Lock{Token: newToken(), Path: p, Deep: opt.Deep, Owner: opt.Owner, Author: f.cfg.Account}
-	return f.setLock(ctx, l, opt.For)
+	l := Lock{Token: newLockToken(), Path: p, Recursive: opt.Recursive, Owner: opt.Owner, Author: f.cfg.Account}
+	return f.setLock(ctx, l, opt.Timeout)
 }
 
-// Refresh gives a lock more time; ErrNoLock when it has ended.
-func (f *FS) Refresh(ctx context.Context, l Lock, d time.Duration) (Lock, Answer, error) {
+// RefreshLock gives a lock more time; ErrNoLock when it has ended.
+func (f *FS) RefreshLock(ctx context.Context, l Lock, d time.Duration) (Lock, WriteResult, error) {
 	return f.setLock(ctx, l, d)
 }
 
-// newToken draws a random UUID (RFC 9562, version 4) as a URN.
-func newToken() string {
+// newLockToken draws a random UUID (RFC 9562, version 4) as a URN.
+func newLockToken() string {
 	var b [16]byte
 	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
 	return fmt.Sprintf("urn:uuid:%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
-func (f *FS) setLock(ctx context.Context, l Lock, d time.Duration) (Lock, Answer, error) {
+func (f *FS) setLock(ctx context.Context, l Lock, d time.Duration) (Lock, WriteResult, error) {
 	if f.cfg.ReadOnly {
-		return Lock{}, Answer{}, ErrReadOnly
+		return Lock{}, WriteResult{}, ErrReadOnly
 	}
 	e, err := f.stat(ctx, l.Path)
 	if err != nil {
-		return Lock{}, Answer{}, err
+		return Lock{}, WriteResult{}, err
 	}
 	l.Expires, l.node = time.UnixMilli(f.cfg.Now().Add(d).UnixMilli()), e.Node
 	a, err := f.lockNode(ctx, l, e)
 	return l, a, err
 }
 
-func (f *FS) lockNode(ctx context.Context, l Lock, e catalog.Entry) (Answer, error) {
-	return f.lockOp(ctx, catalog.Op{Kind: catalog.SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &catalog.Lock{
-		Token: l.Token, Node: e.Node, Depth0: !l.Deep, Owner: l.Owner, Author: f.cfg.Account, Expires: l.Expires.UnixMilli()}})
+func (f *FS) lockNode(ctx context.Context, l Lock, e catalog.Entry) (WriteResult, error) {
+	return f.applyLockOp(ctx, catalog.Op{Kind: catalog.SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &catalog.Lock{
+		Token: l.Token, Node: e.Node, Depth0: !l.Recursive, Owner: l.Owner, Author: f.cfg.Account, Expires: l.Expires.UnixMilli()}})
 }
 
-// lockOp takes or ends a lock; of the Answer only Kept is known.
-func (f *FS) lockOp(ctx context.Context, op catalog.Op) (Answer, error) {
-	out, kept, err := f.cfg.Store.Write(ctx, f.cfg.Account, op, 0)
+// applyLockOp takes or ends a lock; of the Answer only Kept is known.
+func (f *FS) applyLockOp(ctx context.Context, op catalog.Op) (WriteResult, error) {
+	out, copies, err := f.cfg.Store.Write(ctx, f.cfg.Account, op, 0)
 	if err != nil {
-		return Answer{}, fromStore(err)
+		return WriteResult{}, mapStoreError(err)
 	}
-	return Answer{Kept: kept}, fromOutcome(op, out)
+	return WriteResult{Copies: copies}, outcomeError(op, out)
 }
 
 // Unlock ends a lock, wherever what it locked is now; ErrNoLock when it has ended.
-func (f *FS) Unlock(ctx context.Context, l Lock) (Answer, error) {
+func (f *FS) Unlock(ctx context.Context, l Lock) (WriteResult, error) {
 	if f.cfg.ReadOnly {
-		return Answer{}, ErrReadOnly
+		return WriteResult{}, ErrReadOnly
 	}
-	a, err := f.lockOp(ctx, catalog.Op{Kind: catalog.Unlock, Node: l.node, Lock: &catalog.Lock{Token: l.Token, Node: l.node}})
+	a, err := f.applyLockOp(ctx, catalog.Op{Kind: catalog.Unlock, Node: l.node, Lock: &catalog.Lock{Token: l.Token, Node: l.node}})
 	if errors.Is(err, ErrNotFound) {
 		err = ErrNoLock
 	}
 	return a, err
 }
 
-// writeAt is write for what takes something away from places, or puts something else there.
-func (f *FS) writeAt(ctx context.Context, s slot, op catalog.Op, insist int, places ...string) (Answer, error) {
+// writeAndRebindLocks is write for what takes something away from places, or puts something else there.
+func (f *FS) writeAndRebindLocks(ctx context.Context, s resolvedPath, op catalog.Op, minCopies int, paths ...string) (WriteResult, error) {
 	if rules, err := f.cfg.Store.Rules(ctx); err == nil && rules.Level >= 2 { // the catalog sees to the locks
-		return f.write(ctx, s, op, insist)
+		return f.write(ctx, s, op, minCopies)
 	}
 	locks, err := f.Locks(ctx)
 	if err != nil {
-		return Answer{}, err
+		return WriteResult{}, err
 	}
-	a, err := f.write(ctx, s, op, insist)
+	a, err := f.write(ctx, s, op, minCopies)
 	if err == nil {
-		f.leaveLocks(ctx, locks, places...)
+		f.rebindLocks(ctx, locks, paths...)
 	}
 	return a, err
 }
 
-// leaveLocks makes locks those of their places (RFC 4918 §7.6), after something came to
+// rebindLocks makes locks those of their places (RFC 4918 §7.6), after something came to
 // the places or went; a catalog of level 1 has them go along with what they lock. A lock holds for
 // what stands at its place now, and ends when nothing does: a program that writes a new
 // file, renames it over the old one and goes on writing has its lock.
 //
 // What was written is written, whatever becomes of the locks: they also end by themselves.
-func (f *FS) leaveLocks(ctx context.Context, locks []Lock, places ...string) {
-	now := map[string]catalog.Entry{} // by the token of a lock whose place has another file now
+func (f *FS) rebindLocks(ctx context.Context, locks []Lock, paths ...string) {
+	replacements := map[string]catalog.Entry{} // by the token of a lock whose place has another file now
 	for _, l := range locks {
-		if l.Author != f.cfg.Account || !slices.ContainsFunc(places, func(p string) bool { return Within(l.Path, p) }) {
+		if l.Author != f.cfg.Account || !slices.ContainsFunc(paths, func(p string) bool { return IsWithin(l.Path, p) }) {
 			continue
 		}
 		e, err := f.stat(ctx, l.Path)
@@ -155,11 +155,11 @@ func (f *FS) leaveLocks(ctx context.Context, locks []Lock, places ...string) {
 		}
 		_, _ = f.Unlock(ctx, l)
 		if err == nil {
-			now[l.Token] = e
+			replacements[l.Token] = e
 		}
 	}
 	for _, l := range locks {
-		if e, ok := now[l.Token]; ok {
+		if e, ok := replacements[l.Token]; ok {
 			_, _ = f.lockNode(ctx, l, e)
 		}
 	}

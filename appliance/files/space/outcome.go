@@ -10,8 +10,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// fromStore gives an error of a Store the meaning that the doors know.
-func fromStore(err error) error {
+// mapStoreError gives an error of a Store the meaning that the doors know.
+func mapStoreError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -19,10 +19,10 @@ func fromStore(err error) error {
 		{catalog.ErrNotFound, ErrNotFound},
 		{catalog.ErrNotDirectory, ErrNotDirectory},
 		{catalog.ErrBadName, ErrBadName},
-		{chunk.ErrFull, ErrFull},
-		{chunk.ErrOnlyCopy, ErrRotten},
-		{chunk.ErrMissing, ErrOwed},
-		{chunk.ErrDamaged, ErrOwed},
+		{chunk.ErrDiskFull, ErrFull},
+		{chunk.ErrNoOtherCopy, ErrContentLost},
+		{chunk.ErrMissing, ErrContentUnavailable},
+		{chunk.ErrDamaged, ErrContentUnavailable},
 	} {
 		if errors.Is(err, m.from) {
 			return fmt.Errorf("%w: %w", m.to, err)
@@ -31,13 +31,13 @@ func fromStore(err error) error {
 	return err
 }
 
-// fromOutcome returns why the catalog did not do what was asked; nil when it did,
+// outcomeError returns why the catalog did not do what was asked; nil when it did,
 // or kept it beside.
-func fromOutcome(op catalog.Op, out catalog.Outcome) error {
+func outcomeError(op catalog.Op, out catalog.Outcome) error {
 	switch out.Status {
-	case catalog.Done, catalog.Beside:
+	case catalog.Done, catalog.ConflictCopy:
 		return nil
-	case catalog.Precondition:
+	case catalog.PreconditionFailed:
 		return ErrPrecondition
 	case catalog.NotFound:
 		if op.Kind == catalog.Put || op.Kind == catalog.Mkdir {
@@ -50,38 +50,38 @@ func fromOutcome(op catalog.Op, out catalog.Outcome) error {
 		return ErrIsDirectory
 	case catalog.Exists:
 		return ErrExists
-	case catalog.Cycle:
+	case catalog.DirectoryCycle:
 		return ErrCycle
 	case catalog.Locked:
 		return ErrLocked
-	case catalog.TooMany:
-		return ErrTooMany
+	case catalog.LimitExceeded:
+		return ErrLimitExceeded
 	}
 	return fmt.Errorf("write ended as %v", out.Status)
 }
 
-// answer describes what was written.
-func (f *FS) answer(ctx context.Context, s slot, op catalog.Op, out catalog.Outcome, kept int) Answer {
-	a := Answer{Kept: kept, Beside: out.Status == catalog.Beside, Created: s.entry == nil}
-	a.Info = Info{Path: f.landed(ctx, s, out), Name: out.Name, Node: out.Node, Version: out.Version, Author: f.cfg.Account,
-		Dir: op.Kind == catalog.Mkdir || s.entry != nil && s.entry.IsDir, ModTime: timeOf(op.ModTime), Props: op.Props}
+// newWriteResult describes what was written.
+func (f *FS) newWriteResult(ctx context.Context, s resolvedPath, op catalog.Op, out catalog.Outcome, copies int) WriteResult {
+	a := WriteResult{Copies: copies, IsConflictCopy: out.Status == catalog.ConflictCopy, Created: s.entry == nil}
+	a.Info = Info{Path: f.resultPath(ctx, s, out), Name: out.Name, NodeID: out.Node, Version: out.Version, Author: f.cfg.Account,
+		IsDir: op.Kind == catalog.Mkdir || s.entry != nil && s.entry.IsDir, ModTime: timeFromMillis(op.ModTime), Props: op.Props}
 	if op.Content != nil {
 		a.Info.Size = op.Content.Size
 	}
 	return a
 }
 
-// landed returns the path at which the effect of a write is: in the directory that
+// resultPath returns the path at which the effect of a write is: in the directory that
 // was meant, or, when that moved or is gone, wherever the file is found; empty when it is not.
-func (f *FS) landed(ctx context.Context, s slot, out catalog.Outcome) string {
+func (f *FS) resultPath(ctx context.Context, s resolvedPath, out catalog.Outcome) string {
 	if s.path == "/" {
 		return "/"
 	}
-	if out.Dir == s.dir.Node && s.path != "" {
+	if out.Dir == s.parent.Node && s.path != "" {
 		dir, _ := Split(s.path)
 		return Join(dir, out.Name)
 	}
-	found, _, err := f.cfg.Store.Search(ctx, out.Name, maxLanded)
+	found, _, err := f.cfg.Store.Search(ctx, out.Name, maxResultPathCandidates)
 	if err != nil {
 		return "" // the write is done, whatever can be read now
 	}
@@ -93,5 +93,5 @@ func (f *FS) landed(ctx context.Context, s slot, out catalog.Outcome) string {
 	return ""
 }
 
-// maxLanded is among how many files of one name the one that landed elsewhere is looked for.
-const maxLanded = 1000
+// maxResultPathCandidates is among how many files of one name the one that landed elsewhere is looked for.
+const maxResultPathCandidates = 1000

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	maxName = 255 // bytes of one name
-	// maxDepth bounds the names in one path. Nothing new is put deeper than catalog.MaxDepth,
+	maxNameBytes = 255 // bytes of one name
+	// maxPathDepth bounds the names in one path. Nothing new is put deeper than catalog.MaxPathDepth,
 	// but a folder that is moved takes what is in it further down, and that stays in reach.
-	maxDepth = 4096
+	maxPathDepth = 4096
 )
 
 // Clean returns p in the one form that all doors use: "/" for the root, else
@@ -36,8 +36,8 @@ func Clean(p string) (string, error) {
 		if err := CheckName(name); err != nil {
 			return "", err
 		}
-		if depth++; depth > maxDepth {
-			return "", fmt.Errorf("%w: more than %d folders deep", ErrBadName, maxDepth)
+		if depth++; depth > maxPathDepth {
+			return "", fmt.Errorf("%w: more than %d folders deep", ErrBadName, maxPathDepth)
 		}
 		b.WriteByte('/')
 		b.WriteString(name)
@@ -53,8 +53,8 @@ func CheckName(name string) error {
 	switch {
 	case name == "" || name == "." || name == "..":
 		return fmt.Errorf("%w: %q", ErrBadName, name)
-	case len(name) > maxName:
-		return fmt.Errorf("%w: %d bytes, at most %d", ErrBadName, len(name), maxName)
+	case len(name) > maxNameBytes:
+		return fmt.Errorf("%w: %d bytes, at most %d", ErrBadName, len(name), maxNameBytes)
 	case strings.ContainsRune(name, '/') || strings.ContainsFunc(name, unicode.IsControl):
 		return fmt.Errorf("%w: %q", ErrBadName, name)
 	}
@@ -75,10 +75,10 @@ func Join(dir, name string) string {
 	return dir + "/" + name
 }
 
-// Within reports whether the clean path p is dir or below it.
-func Within(p, dir string) bool {
+// IsWithin reports whether the clean path p is dir or below it.
+func IsWithin(p, dir string) bool {
 	return p == dir || dir == "/" || strings.HasPrefix(p, dir+"/")
 }
 
-// tooDeep reports whether nothing new can be put at a clean path.
-func tooDeep(p string) bool { return strings.Count(p, "/") > catalog.MaxDepth }
+// isTooDeep reports whether nothing new can be put at a clean path.
+func isTooDeep(p string) bool { return strings.Count(p, "/") > catalog.MaxPathDepth }

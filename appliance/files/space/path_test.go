@@ -29,7 +29,7 @@ func TestClean(t *testing.T) {
 	}
 }
 
-func TestCleanRefuses(t *testing.T) {
+func TestClean_RejectsInvalidPaths(t *testing.T) {
 	for _, in := range []string{
 		"..", "/a/../b", "/a/..", "/a\x00b", "/a\nb", "/a\x7fb", "/\xff", "/" + strings.Repeat("x", 256),
 		strings.Repeat("/a", 4097), "/" + strings.Repeat("\u0958", 60), // grows to 6 bytes each in NFC
@@ -52,12 +52,12 @@ func TestSplitAndJoin(t *testing.T) {
 	}
 }
 
-func TestWithin(t *testing.T) {
+func TestIsWithin(t *testing.T) {
 	for _, c := range []struct {
 		p, dir string
 		want   bool
 	}{{"/a", "/", true}, {"/a", "/a", true}, {"/a/b", "/a", true}, {"/ab", "/a", false}, {"/", "/a", false}} {
-		if got := Within(c.p, c.dir); got != c.want {
+		if got := IsWithin(c.p, c.dir); got != c.want {
 			t.Errorf("%s within %s: got %v", c.p, c.dir, got)
 		}
 	}
@@ -74,7 +74,7 @@ func FuzzClean(f *testing.F) {
 		if again, err := Clean(got); err != nil || again != got {
 			t.Errorf("%q: cleaned %q, again %q, %v", p, got, again, err)
 		}
-		if !strings.HasPrefix(got, "/") || strings.Contains(got, "//") || Within(got, "/..") {
+		if !strings.HasPrefix(got, "/") || strings.Contains(got, "//") || IsWithin(got, "/..") {
 			t.Errorf("%q: cleaned to %q", p, got)
 		}
 	})

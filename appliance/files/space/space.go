@@ -13,56 +13,56 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Names reads what is where. Paths are those of Clean without the first slash: the root is "".
-type Names interface {
+// NameReader reads what is where. Paths are those of Clean without the first slash: the root is "".
+type NameReader interface {
 	// Stat returns what has the path, catalog.ErrNotFound when nothing has.
 	Stat(ctx context.Context, path string) (catalog.Entry, error)
 	// List returns up to limit entries of a directory in the order of their names, beginning behind from.
 	// Their contents have a size only.
 	List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error)
-	// Named returns what has a name in a directory, or one that counts as the same; nil when nothing has.
-	Named(ctx context.Context, dir, name string) (*catalog.Entry, error)
+	// LookupName returns what has a name in a directory, or one that counts as the same; nil when nothing has.
+	LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error)
 	// Rules tells by which rules the space is kept.
-	Rules(ctx context.Context) (catalog.Rules, error)
+	Rules(ctx context.Context) (catalog.FormatState, error)
 	// Search returns up to limit entries whose names have all words of the text, in any order
 	// and whatever the accents; more says that there may be others.
-	Search(ctx context.Context, text string, limit int) (found []catalog.Found, more bool, err error)
+	Search(ctx context.Context, text string, limit int) (found []catalog.SearchResult, more bool, err error)
 	// Locks returns the locks of the space.
 	Locks(ctx context.Context) ([]catalog.Lock, error)
 }
 
-// History reads what was before.
-type History interface {
+// HistoryReader reads what was before.
+type HistoryReader interface {
 	// Versions returns the kept versions of a file, the newest first.
 	Versions(ctx context.Context, path string) ([]catalog.Version, error)
-	// Removed returns up to limit things that were removed and can come back.
-	Removed(ctx context.Context, from string, limit int) ([]catalog.Removed, error)
+	// ListTrash returns up to limit things that were removed and can come back.
+	ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error)
 }
 
 // Finder reads across directories.
 type Finder interface {
 	// Find returns up to limit entries below a directory, the newest first; more says that there may be others.
-	Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.Found, more bool, err error)
+	Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.SearchResult, more bool, err error)
 	// Locate returns the entry whose node begins with some bytes, catalog.ErrNotFound when none does.
-	Locate(ctx context.Context, prefix []byte) (catalog.Found, error)
+	Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error)
 	// Size returns the bytes of a file, or of all files below a directory.
 	Size(ctx context.Context, path string) (int64, error)
 }
 
 // Store is a space as this box has it: its own replica, or one elsewhere.
 type Store interface {
-	Names
+	NameReader
 	Finder
-	History
+	HistoryReader
 	// Upload stores the bytes of r durably, here or else in other houses, in bounded memory.
 	Upload(ctx context.Context, r io.Reader) (manifest.Content, error)
 	// Open reads a content, from here or from where its bytes are.
 	Open(ctx context.Context, c manifest.Content) *manifest.Reader
-	// Near reports whether the first bytes of a content are at this box.
-	Near(c manifest.Content) bool
+	// StartsLocally reports whether the first bytes of a content are at this box.
+	StartsLocally(c manifest.Content) bool
 	// Write carries an operation out and answers when it is kept in insist houses,
 	// or in as many as are in reach when insist is 0: then kept says in how many.
-	Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (outcome catalog.Outcome, kept int, err error)
+	Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (outcome catalog.Outcome, copies int, err error)
 	// Changed returns a channel that is closed at the next change of the space.
 	Changed() <-chan struct{}
 }
@@ -83,22 +83,22 @@ type Config struct {
 	Account ident.AccountID
 	// ReadOnly refuses every write with ErrReadOnly.
 	ReadOnly bool
-	// OwnOnly says that the Store lets the account change only what it wrote itself.
-	OwnOnly bool
-	// Fits returns ErrFull when so many bytes cannot find room; nil means that it shows when they come.
-	Fits func(ctx context.Context, size int64) error
+	// OwnFilesOnly says that the Store lets the account change only what it wrote itself.
+	OwnFilesOnly bool
+	// CheckFreeSpace returns ErrFull when so many bytes cannot find room; nil means that it shows when they come.
+	CheckFreeSpace func(ctx context.Context, size int64) error
 	// Usage counts; nil means that it is not known.
 	Usage func(ctx context.Context) (Usage, error)
-	// Began is the date of the top folder.
-	Began time.Time
+	// RootTime is the date of the top folder.
+	RootTime time.Time
 	// Now is the clock; nil means time.Now.
 	Now func() time.Time
 }
 
 // FS is one account's view of one space. It may be used from many goroutines.
 type FS struct {
-	cfg      Config
-	fetching chan struct{} // one for each content that is being fetched
+	cfg        Config
+	fetchSlots chan struct{} // one for each content that is being fetched
 }
 
 // New returns the account's view.
@@ -106,7 +106,7 @@ func New(cfg Config) *FS {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	return &FS{cfg, make(chan struct{}, fetchers)}
+	return &FS{cfg, make(chan struct{}, maxConcurrentFetches)}
 }
 
 // Info describes a file or directory.
@@ -114,14 +114,14 @@ type Info struct {
 	// Path is clean, Name its last name, empty for the root. In an Answer the Path
 	// is empty when the place is not known.
 	Path, Name string
-	// Node stays the same when the path changes.
-	Node catalog.NodeID
+	// NodeID stays the same when the path changes.
+	NodeID catalog.NodeID
 	// Version names the content of a file.
 	Version catalog.WriteID
 	// Digest is that of a directory: it changes with anything below.
 	Digest catalog.Digest
-	// Dir tells a directory; it has no Size.
-	Dir bool
+	// IsDir tells a directory; it has no Size.
+	IsDir bool
 	// Size is in bytes.
 	Size int64
 	// ModTime is when the content was made, as the author's program says.
@@ -140,19 +140,19 @@ func (i Info) ETag() string {
 	if i.Digest != (catalog.Digest{}) {
 		return `"` + i.Digest.String() + `"`
 	}
-	if i.Dir || i.Version == (catalog.WriteID{}) {
+	if i.IsDir || i.Version == (catalog.WriteID{}) {
 		return ""
 	}
-	return `"` + tagOf(i.Version) + `"`
+	return `"` + encodeVersionTag(i.Version) + `"`
 }
 
-func infoOf(p string, e catalog.Entry) Info {
+func infoFromEntry(p string, e catalog.Entry) Info {
 	_, name := Split(p)
-	return Info{Path: p, Name: name, Node: e.Node, Version: e.Version, Digest: e.Digest, Dir: e.IsDir, Size: e.Size,
-		ModTime: ownTime(e), Created: timeOf(e.Created), Author: e.Author, Props: e.Props}
+	return Info{Path: p, Name: name, NodeID: e.Node, Version: e.Version, Digest: e.Digest, IsDir: e.IsDir, Size: e.Size,
+		ModTime: clientModTime(e), Created: timeFromMillis(e.Created), Author: e.Author, Props: e.Props}
 }
 
-func timeOf(ms int64) time.Time {
+func timeFromMillis(ms int64) time.Time {
 	if ms == 0 {
 		return time.Time{}
 	}
@@ -167,8 +167,8 @@ func (f *FS) Usage(ctx context.Context) (Usage, error) {
 	return f.cfg.Usage(ctx)
 }
 
-// Began returns the date of the top folder.
-func (f *FS) Began() time.Time { return f.cfg.Began }
+// RootTime returns the date of the top folder.
+func (f *FS) RootTime() time.Time { return f.cfg.RootTime }
 
 // Account returns whose view it is.
 func (f *FS) Account() ident.AccountID { return f.cfg.Account }
@@ -186,16 +186,16 @@ func (f *FS) Stat(ctx context.Context, p string) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	info := infoOf(p, e)
+	info := infoFromEntry(p, e)
 	if p == "/" && info.ModTime.IsZero() {
-		info.ModTime, info.Created = f.cfg.Began, f.cfg.Began
+		info.ModTime, info.Created = f.cfg.RootTime, f.cfg.RootTime
 	}
 	return info, nil
 }
 
 func (f *FS) stat(ctx context.Context, p string) (catalog.Entry, error) {
 	e, err := f.cfg.Store.Stat(ctx, p[1:])
-	return e, fromStore(err)
+	return e, mapStoreError(err)
 }
 
 // List returns everything in a directory, in the order of the names whatever their case.
@@ -204,25 +204,25 @@ func (f *FS) List(ctx context.Context, p string) ([]Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries, err := f.entries(ctx, p)
+	entries, err := f.readAllEntries(ctx, p)
 	if err != nil {
-		return nil, fromStore(err)
+		return nil, mapStoreError(err)
 	}
 	all := slices.Grow([]Info(nil), len(entries))
 	for _, e := range entries {
-		all = append(all, infoOf(Join(p, e.Name), e))
+		all = append(all, infoFromEntry(Join(p, e.Name), e))
 	}
 	return all, nil
 }
 
-// page is how many entries are read at once.
-const page = 1000
+// listPageSize is how many entries are read at once.
+const listPageSize = 1000
 
-// each calls fn with every entry of a directory.
-func (f *FS) each(ctx context.Context, p string, fn func(catalog.Entry) error) error {
-	all, err := f.entries(ctx, p)
+// forEachEntry calls fn with every entry of a directory.
+func (f *FS) forEachEntry(ctx context.Context, p string, fn func(catalog.Entry) error) error {
+	all, err := f.readAllEntries(ctx, p)
 	if err != nil {
-		return fromStore(err)
+		return mapStoreError(err)
 	}
 	for _, e := range all {
 		if err := fn(e); err != nil {
@@ -232,27 +232,27 @@ func (f *FS) each(ctx context.Context, p string, fn func(catalog.Entry) error) e
 	return nil
 }
 
-// entries reads a directory page by page, and again if names were converted meanwhile: a program
+// readAllEntries reads a directory page by page, and again if names were converted meanwhile: a program
 // would take one that passed from a later page to an earlier one for removed.
-func (f *FS) entries(ctx context.Context, p string) (all []catalog.Entry, err error) {
+func (f *FS) readAllEntries(ctx context.Context, p string) (all []catalog.Entry, err error) {
 	rules, err := f.cfg.Store.Rules(ctx)
 	for from := ""; err == nil; err = ctx.Err() {
-		more, err := f.cfg.Store.List(ctx, p[1:], from, page)
+		more, err := f.cfg.Store.List(ctx, p[1:], from, listPageSize)
 		if all == nil {
 			all = more
 		} else {
 			all = append(all, more...)
 		}
-		if err != nil || len(all) < page {
+		if err != nil || len(all) < listPageSize {
 			return all, err
 		}
 		now, err := f.cfg.Store.Rules(ctx)
 		switch {
 		case err != nil:
 			return nil, err
-		case now.Converted != rules.Converted:
+		case now.ConvertedNames != rules.ConvertedNames:
 			all, from, rules = nil, "", now
-		case len(more) < page:
+		case len(more) < listPageSize:
 			return all, nil
 		default:
 			from = more[len(more)-1].Name
@@ -266,11 +266,11 @@ func (f *FS) entries(ctx context.Context, p string) (all []catalog.Entry, err er
 func (f *FS) Search(ctx context.Context, text string, limit int) (list []Info, more bool, err error) {
 	found, more, err := f.cfg.Store.Search(ctx, text, limit)
 	if err != nil {
-		return nil, false, fromStore(err)
+		return nil, false, mapStoreError(err)
 	}
 	infos := make([]Info, len(found))
 	for i, x := range found {
-		infos[i] = infoOfFound(x)
+		infos[i] = infoFromFound(x)
 	}
 	return infos, more, nil
 }
@@ -278,28 +278,28 @@ func (f *FS) Search(ctx context.Context, text string, limit int) (list []Info, m
 // File is one open version of a file. Its bytes do not change while it is open.
 type File struct {
 	*manifest.Reader
-	info Info
-	near func() bool
+	info    Info
+	isLocal func() bool
 }
 
 var _ io.ReadSeekCloser = (*File)(nil)
 
-// Near reports whether its first bytes are at this box: to look at them costs little.
-func (f *File) Near() bool { return f.near() }
+// IsLocal reports whether its first bytes are at this box: to look at them costs little.
+func (f *File) IsLocal() bool { return f.isLocal() }
 
 // Info describes the version that is open.
 func (f *File) Info() Info { return f.info }
 
-// Read reads on; ErrOwed when the bytes are at no box in reach.
+// Read reads on; ErrContentUnavailable when the bytes are at no box in reach.
 func (f *File) Read(b []byte) (int, error) {
 	n, err := f.Reader.Read(b)
-	return n, fromStore(err)
+	return n, mapStoreError(err)
 }
 
 // ReadAt reads at an offset, as Read.
 func (f *File) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.Reader.ReadAt(b, off)
-	return n, fromStore(err)
+	return n, mapStoreError(err)
 }
 
 // Open opens the newest version of a file. Bytes are fetched as they are read, as
@@ -316,7 +316,7 @@ func (f *FS) Open(ctx context.Context, p string) (*File, error) {
 	if e.IsDir {
 		return nil, ErrIsDirectory
 	}
-	return f.file(ctx, e.Content, infoOf(p, e)), nil
+	return f.newFile(ctx, e.Content, infoFromEntry(p, e)), nil
 }
 
 // OpenVersion opens a kept version of a file, ErrNotFound when it is not kept any more.
@@ -327,15 +327,15 @@ func (f *FS) OpenVersion(ctx context.Context, p string, version catalog.WriteID)
 	}
 	versions, err := f.cfg.Store.Versions(ctx, p[1:])
 	if err != nil {
-		return nil, fromStore(err)
+		return nil, mapStoreError(err)
 	}
 	i := slices.IndexFunc(versions, func(v catalog.Version) bool { return v.ID == version })
 	if i < 0 {
 		return nil, ErrNotFound
 	}
-	return f.file(ctx, versions[i].Content, infoOfVersion(p, versions[i])), nil
+	return f.newFile(ctx, versions[i].Content, infoFromVersion(p, versions[i])), nil
 }
 
-func (f *FS) file(ctx context.Context, c manifest.Content, info Info) *File {
-	return &File{f.cfg.Store.Open(ctx, c), info, func() bool { return f.cfg.Store.Near(c) }}
+func (f *FS) newFile(ctx context.Context, c manifest.Content, info Info) *File {
+	return &File{f.cfg.Store.Open(ctx, c), info, func() bool { return f.cfg.Store.StartsLocally(c) }}
 }

@@ -22,22 +22,22 @@ import (
 const anna, ben = ident.AccountID("00000000000000aa"), ident.AccountID("00000000000000bb")
 
 // A tester is one account's view, and the test that looks through it.
-type tester struct {
+type testFS struct {
 	*space.FS
 	t     *testing.T
 	store *spacetest.Store
 }
 
-func newSpace(t *testing.T) *tester {
+func newTestFS(t *testing.T) *testFS {
 	t.Helper()
-	return view(t, spacetest.New(t), anna)
+	return newViewAs(t, spacetest.New(t), anna)
 }
 
-func view(t *testing.T, store *spacetest.Store, account ident.AccountID) *tester {
-	return &tester{space.New(space.Config{Store: store, Account: account, Now: store.Now}), t, store}
+func newViewAs(t *testing.T, store *spacetest.Store, account ident.AccountID) *testFS {
+	return &testFS{space.New(space.Config{Store: store, Account: account, Now: store.Now}), t, store}
 }
 
-func (x *tester) put(p, content string) space.Answer {
+func (x *testFS) mustPut(p, content string) space.WriteResult {
 	x.t.Helper()
 	a, err := x.Put(x.t.Context(), p, strings.NewReader(content), space.PutOptions{})
 	if err != nil {
@@ -46,7 +46,7 @@ func (x *tester) put(p, content string) space.Answer {
 	return a
 }
 
-func (x *tester) mkdir(p string) space.Answer {
+func (x *testFS) mustMkdir(p string) space.WriteResult {
 	x.t.Helper()
 	a, err := x.Mkdir(x.t.Context(), p, space.WriteOptions{})
 	if err != nil {
@@ -55,16 +55,16 @@ func (x *tester) mkdir(p string) space.Answer {
 	return a
 }
 
-func (x *tester) read(p string) string {
+func (x *testFS) mustRead(p string) string {
 	x.t.Helper()
 	f, err := x.Open(x.t.Context(), p)
 	if err != nil {
 		x.t.Fatalf("open %s: %v", p, err)
 	}
-	return x.all(f)
+	return x.readAndClose(f)
 }
 
-func (x *tester) all(f *space.File) string {
+func (x *testFS) readAndClose(f *space.File) string {
 	x.t.Helper()
 	defer f.Close()
 	b, err := io.ReadAll(f)
@@ -74,8 +74,8 @@ func (x *tester) all(f *space.File) string {
 	return string(b)
 }
 
-// tree lists all paths; directories end with a slash.
-func (x *tester) tree(dir string) []string {
+// listTree lists all paths; directories end with a slash.
+func (x *testFS) listTree(dir string) []string {
 	x.t.Helper()
 	infos, err := x.List(x.t.Context(), dir)
 	if err != nil {
@@ -83,8 +83,8 @@ func (x *tester) tree(dir string) []string {
 	}
 	var all []string
 	for _, i := range infos {
-		if i.Dir {
-			all = append(append(all, i.Path+"/"), x.tree(i.Path)...)
+		if i.IsDir {
+			all = append(append(all, i.Path+"/"), x.listTree(i.Path)...)
 		} else {
 			all = append(all, i.Path)
 		}
@@ -92,14 +92,14 @@ func (x *tester) tree(dir string) []string {
 	return all
 }
 
-func (x *tester) wantTree(want ...string) {
+func (x *testFS) assertTree(want ...string) {
 	x.t.Helper()
-	if d := cmp.Diff(want, x.tree("/")); d != "" {
+	if d := cmp.Diff(want, x.listTree("/")); d != "" {
 		x.t.Error(d)
 	}
 }
 
-func wantErr(t *testing.T, what string, got, want error) {
+func assertErrorIs(t *testing.T, what string, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {
 		t.Errorf("%s: got %v, want %v", what, got, want)
@@ -107,34 +107,34 @@ func wantErr(t *testing.T, what string, got, want error) {
 }
 
 func TestPutAndRead(t *testing.T) {
-	x := newSpace(t)
-	x.store.Houses = 2
+	x := newTestFS(t)
+	x.store.DurableCopies = 2
 	mod := time.UnixMilli(1_234_567_890_123)
 	a, err := x.Put(t.Context(), "/hen.txt", strings.NewReader("cluck"), space.PutOptions{ModTime: mod})
-	if err != nil || !a.Created || a.Beside || a.Kept != 2 {
+	if err != nil || !a.Created || a.IsConflictCopy || a.Copies != 2 {
 		t.Fatalf("got %+v, %v", a, err)
 	}
 	got, err := x.Stat(t.Context(), "hen.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Name != "hen.txt" || got.Path != "/hen.txt" || got.Size != 5 || !got.ModTime.Equal(mod) || got.Author != anna || got.Dir {
+	if got.Name != "hen.txt" || got.Path != "/hen.txt" || got.Size != 5 || !got.ModTime.Equal(mod) || got.Author != anna || got.IsDir {
 		t.Errorf("got %+v", got)
 	}
-	if a.Info.ETag() == "" || a.Info.ETag() != got.ETag() || a.Info.Node != got.Node || a.Info.Path != got.Path || a.Info.Size != 5 {
+	if a.Info.ETag() == "" || a.Info.ETag() != got.ETag() || a.Info.NodeID != got.NodeID || a.Info.Path != got.Path || a.Info.Size != 5 {
 		t.Errorf("answered %+v, is %+v", a.Info, got)
 	}
-	b := x.put("/hen.txt", "cluck cluck")
-	if b.Created || b.Info.ETag() == a.Info.ETag() || b.Info.Node != a.Info.Node {
+	b := x.mustPut("/hen.txt", "cluck cluck")
+	if b.Created || b.Info.ETag() == a.Info.ETag() || b.Info.NodeID != a.Info.NodeID {
 		t.Errorf("got %+v after %+v", b.Info, a.Info)
 	}
-	if got := x.read("/hen.txt"); got != "cluck cluck" {
+	if got := x.mustRead("/hen.txt"); got != "cluck cluck" {
 		t.Errorf("got %q", got)
 	}
 }
 
-func TestBigFilesGoInChunks(t *testing.T) {
-	x := newSpace(t)
+func TestPut_LargeFileSpansChunks(t *testing.T) {
+	x := newTestFS(t)
 	big := bytes.Repeat([]byte("0123456789abcdef"), 5<<15)
 	if _, err := x.Put(t.Context(), "/big", bytes.NewReader(big), space.PutOptions{Size: int64(len(big))}); err != nil {
 		t.Fatal(err)
@@ -156,174 +156,174 @@ func TestBigFilesGoInChunks(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeDoneSaysWhy(t *testing.T) {
-	x := newSpace(t)
-	x.mkdir("/dir")
-	x.put("/file", "x")
+func TestFS_InvalidOperationsReturnSpecificErrors(t *testing.T) {
+	x := newTestFS(t)
+	x.mustMkdir("/dir")
+	x.mustPut("/file", "x")
 	ctx := t.Context()
 	put := func(p string) error {
 		_, err := x.Put(ctx, p, strings.NewReader("x"), space.PutOptions{})
 		return err
 	}
-	wantErr(t, "no parent", put("/none/a"), space.ErrNoParent)
-	wantErr(t, "file as parent", put("/file/a"), space.ErrNotDirectory)
-	wantErr(t, "onto a directory", put("/dir"), space.ErrIsDirectory)
-	wantErr(t, "onto the root", put("/"), space.ErrIsDirectory)
-	wantErr(t, "bad name", put("/a\x00"), space.ErrBadName)
+	assertErrorIs(t, "no parent", put("/none/a"), space.ErrNoParent)
+	assertErrorIs(t, "file as parent", put("/file/a"), space.ErrNotDirectory)
+	assertErrorIs(t, "onto a directory", put("/dir"), space.ErrIsDirectory)
+	assertErrorIs(t, "onto the root", put("/"), space.ErrIsDirectory)
+	assertErrorIs(t, "bad name", put("/a\x00"), space.ErrBadName)
 	_, err := x.Mkdir(ctx, "/file", space.WriteOptions{})
-	wantErr(t, "mkdir over a file", err, space.ErrExists)
+	assertErrorIs(t, "mkdir over a file", err, space.ErrExists)
 	_, err = x.Open(ctx, "/dir")
-	wantErr(t, "open a directory", err, space.ErrIsDirectory)
+	assertErrorIs(t, "open a directory", err, space.ErrIsDirectory)
 	_, err = x.Open(ctx, "/none")
-	wantErr(t, "open nothing", err, space.ErrNotFound)
+	assertErrorIs(t, "open nothing", err, space.ErrNotFound)
 	_, err = x.Stat(ctx, "/none/none")
-	wantErr(t, "stat nothing", err, space.ErrNotFound)
+	assertErrorIs(t, "stat nothing", err, space.ErrNotFound)
 	_, err = x.List(ctx, "/file")
-	wantErr(t, "list a file", err, space.ErrNotDirectory)
+	assertErrorIs(t, "list a file", err, space.ErrNotDirectory)
 	_, err = x.Remove(ctx, "/none/none", space.WriteOptions{})
-	wantErr(t, "remove nothing", err, space.ErrNotFound)
+	assertErrorIs(t, "remove nothing", err, space.ErrNotFound)
 	_, err = x.Remove(ctx, "/", space.WriteOptions{})
-	wantErr(t, "remove the root", err, space.ErrIsDirectory)
+	assertErrorIs(t, "remove the root", err, space.ErrIsDirectory)
 	_, err = x.SetProps(ctx, "/file", map[string][]byte{"a": make([]byte, 65<<10)}, space.WriteOptions{})
-	wantErr(t, "too many properties", err, space.ErrTooMany)
-	x.wantTree("/dir/", "/file")
+	assertErrorIs(t, "too many properties", err, space.ErrLimitExceeded)
+	x.assertTree("/dir/", "/file")
 }
 
-func TestReadOnly(t *testing.T) {
-	x := newSpace(t)
-	x.put("/a", "x")
+func TestFS_ReadOnlyRejectsWrites(t *testing.T) {
+	x := newTestFS(t)
+	x.mustPut("/a", "x")
 	ro := space.New(space.Config{Store: x.store, Account: ben, ReadOnly: true})
 	ctx := t.Context()
 	_, err := ro.Put(ctx, "/a", strings.NewReader("y"), space.PutOptions{})
-	wantErr(t, "put", err, space.ErrReadOnly)
+	assertErrorIs(t, "put", err, space.ErrReadOnly)
 	_, err = ro.Remove(ctx, "/a", space.WriteOptions{})
-	wantErr(t, "remove", err, space.ErrReadOnly)
-	_, err = ro.Undo(ctx, catalog.NodeID{1}, space.WriteOptions{})
-	wantErr(t, "undo", err, space.ErrReadOnly)
-	_, _, err = ro.Lock(ctx, "/a", space.LockOptions{For: time.Minute})
-	wantErr(t, "lock", err, space.ErrReadOnly)
+	assertErrorIs(t, "remove", err, space.ErrReadOnly)
+	_, err = ro.RestoreFromTrash(ctx, catalog.NodeID{1}, space.WriteOptions{})
+	assertErrorIs(t, "undo", err, space.ErrReadOnly)
+	_, _, err = ro.Lock(ctx, "/a", space.LockOptions{Timeout: time.Minute})
+	assertErrorIs(t, "lock", err, space.ErrReadOnly)
 	_, err = ro.SetProps(ctx, "/", nil, space.WriteOptions{})
-	wantErr(t, "props", err, space.ErrReadOnly)
+	assertErrorIs(t, "props", err, space.ErrReadOnly)
 	if _, err := ro.Stat(ctx, "/a"); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestConditions(t *testing.T) {
-	x := newSpace(t)
-	put := func(content string, match, none []string) (space.Answer, error) {
+func TestPut_ETagPreconditions(t *testing.T) {
+	x := newTestFS(t)
+	put := func(content string, match, none []string) (space.WriteResult, error) {
 		return x.Put(t.Context(), "/a", strings.NewReader(content),
 			space.PutOptions{WriteOptions: space.WriteOptions{IfMatch: match}, IfNoneMatch: none})
 	}
 	_, err := put("x", []string{"*"}, nil)
-	wantErr(t, "match without a file", err, space.ErrPrecondition)
+	assertErrorIs(t, "match without a file", err, space.ErrPrecondition)
 	one, err := put("one", nil, []string{"*"})
-	wantErr(t, "absent", err, nil)
+	assertErrorIs(t, "absent", err, nil)
 	_, err = put("x", nil, []string{"*"})
-	wantErr(t, "absent, but there", err, space.ErrPrecondition)
+	assertErrorIs(t, "absent, but there", err, space.ErrPrecondition)
 	two, err := put("two", []string{one.Info.ETag()}, nil)
-	wantErr(t, "the newest", err, nil)
-	uploads := x.store.Uploads()
+	assertErrorIs(t, "the newest", err, nil)
+	uploads := x.store.UploadCount()
 	_, err = put("x", []string{one.Info.ETag()}, nil)
-	wantErr(t, "an old one", err, space.ErrPrecondition)
+	assertErrorIs(t, "an old one", err, space.ErrPrecondition)
 	_, err = put("x", []string{`"junk"`, "junk", ""}, nil)
-	wantErr(t, "junk", err, space.ErrPrecondition)
+	assertErrorIs(t, "junk", err, space.ErrPrecondition)
 	_, err = put("x", nil, []string{two.Info.ETag()})
-	wantErr(t, "none match", err, space.ErrPrecondition)
-	if n := x.store.Uploads() - uploads; n != 0 {
+	assertErrorIs(t, "none match", err, space.ErrPrecondition)
+	if n := x.store.UploadCount() - uploads; n != 0 {
 		t.Errorf("%d bodies were read for nothing", n)
 	}
 	_, err = put("three", []string{`"other"`, two.Info.ETag()}, nil)
-	wantErr(t, "one of two", err, nil)
+	assertErrorIs(t, "one of two", err, nil)
 	// A version that this box has not heard of yet is judged where the write is applied.
 	_, err = put("x", []string{`"12D3KooWelsewhere.1.7"`}, nil)
-	wantErr(t, "a version from elsewhere", err, space.ErrPrecondition)
-	if n := x.store.Uploads() - uploads; n != 2 {
+	assertErrorIs(t, "a version from elsewhere", err, space.ErrPrecondition)
+	if n := x.store.UploadCount() - uploads; n != 2 {
 		t.Errorf("%d bodies were read, want 2", n)
 	}
 	_, err = x.Remove(t.Context(), "/a", space.WriteOptions{IfMatch: []string{one.Info.ETag()}})
-	wantErr(t, "remove an old one", err, space.ErrPrecondition)
-	if got := x.read("/a"); got != "three" {
+	assertErrorIs(t, "remove an old one", err, space.ErrPrecondition)
+	if got := x.mustRead("/a"); got != "three" {
 		t.Errorf("got %q", got)
 	}
 }
 
-// slowReader lets something happen while the bytes arrive.
-type slowReader struct {
-	r         io.Reader
-	meanwhile func()
+// hookReader lets something happen while the bytes arrive.
+type hookReader struct {
+	r           io.Reader
+	onFirstRead func()
 }
 
-func (s *slowReader) Read(b []byte) (int, error) {
-	if s.meanwhile != nil {
-		s.meanwhile()
-		s.meanwhile = nil
+func (s *hookReader) Read(b []byte) (int, error) {
+	if s.onFirstRead != nil {
+		s.onFirstRead()
+		s.onFirstRead = nil
 	}
 	return s.r.Read(b)
 }
 
-func TestAnEditWhileTheBytesArriveKeepsBoth(t *testing.T) {
-	x := newSpace(t)
-	x.put("/plan.txt", "old")
-	body := &slowReader{strings.NewReader("mine"), func() { view(t, x.store, ben).put("/plan.txt", "theirs") }}
+func TestPut_ConcurrentEditCreatesConflictCopy(t *testing.T) {
+	x := newTestFS(t)
+	x.mustPut("/plan.txt", "old")
+	body := &hookReader{strings.NewReader("mine"), func() { newViewAs(t, x.store, ben).mustPut("/plan.txt", "theirs") }}
 	a, err := x.Put(t.Context(), "/plan.txt", body, space.PutOptions{})
-	if err != nil || !a.Beside {
+	if err != nil || !a.IsConflictCopy {
 		t.Fatalf("got %+v, %v", a, err)
 	}
-	if x.read("/plan.txt") != "theirs" || x.read(a.Info.Path) != "mine" || !strings.Contains(a.Info.Name, "kept at "+spacetest.House) {
-		t.Errorf("beside is %q, tree %v", a.Info.Path, x.tree("/"))
+	if x.mustRead("/plan.txt") != "theirs" || x.mustRead(a.Info.Path) != "mine" || !strings.Contains(a.Info.Name, "kept at "+spacetest.HouseName) {
+		t.Errorf("beside is %q, tree %v", a.Info.Path, x.listTree("/"))
 	}
 }
 
-func TestInsistAndFull(t *testing.T) {
-	x := newSpace(t)
-	_, err := x.Put(t.Context(), "/a", strings.NewReader("x"), space.PutOptions{WriteOptions: space.WriteOptions{Insist: 2}})
-	wantErr(t, "insist", err, space.ErrNeedsHouse)
-	x.store.Fail(fmt.Errorf("put chunk: %w", chunk.ErrFull))
+func TestPut_FailsOnTooFewHousesOrFullDisk(t *testing.T) {
+	x := newTestFS(t)
+	_, err := x.Put(t.Context(), "/a", strings.NewReader("x"), space.PutOptions{WriteOptions: space.WriteOptions{MinCopies: 2}})
+	assertErrorIs(t, "insist", err, space.ErrTooFewHouses)
+	x.store.InjectError(fmt.Errorf("put chunk: %w", chunk.ErrDiskFull))
 	_, err = x.Put(t.Context(), "/a", strings.NewReader("x"), space.PutOptions{})
-	wantErr(t, "full", err, space.ErrFull)
-	x.store.Fail(nil)
-	x.wantTree()
+	assertErrorIs(t, "full", err, space.ErrFull)
+	x.store.InjectError(nil)
+	x.assertTree()
 }
 
-func TestABodyThatBreaksOffChangesNothing(t *testing.T) {
-	x := newSpace(t)
+func TestPut_TruncatedBodyChangesNothing(t *testing.T) {
+	x := newTestFS(t)
 	_, err := x.Put(t.Context(), "/a", io.MultiReader(strings.NewReader("x"), brokenReader{}), space.PutOptions{})
-	wantErr(t, "broken", err, space.ErrCut)
+	assertErrorIs(t, "broken", err, space.ErrUploadTruncated)
 	_, err = x.Put(t.Context(), "/a", strings.NewReader("x"), space.PutOptions{Size: 2})
-	wantErr(t, "short", err, space.ErrCut)
-	x.wantTree()
+	assertErrorIs(t, "short", err, space.ErrUploadTruncated)
+	x.assertTree()
 }
 
 type brokenReader struct{}
 
 func (brokenReader) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 
-func TestBytesOutOfReach(t *testing.T) {
-	x := newSpace(t)
-	x.put("/big", strings.Repeat("x", 1<<20))
-	x.store.LoseBytes()
+func TestRead_UnavailableContent(t *testing.T) {
+	x := newTestFS(t)
+	x.mustPut("/big", strings.Repeat("x", 1<<20))
+	x.store.MakeChunksUnavailable()
 	f, err := x.Open(t.Context(), "/big")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
 	_, err = io.ReadAll(f)
-	wantErr(t, "read", err, space.ErrOwed)
+	assertErrorIs(t, "read", err, space.ErrContentUnavailable)
 }
 
-func TestAListOfManyPages(t *testing.T) {
-	x := newSpace(t)
+func TestList_SpansMultiplePages(t *testing.T) {
+	x := newTestFS(t)
 	var want []string
 	for i := range 1203 {
 		want = append(want, fmt.Sprintf("/%05d", i))
-		x.put(want[i], "x")
+		x.mustPut(want[i], "x")
 	}
-	x.wantTree(want...)
+	x.assertTree(want...)
 }
 
-func TestUsageUnknown(t *testing.T) {
-	if u, err := newSpace(t).Usage(context.Background()); err != nil || u.Known {
+func TestUsage_UnknownByDefault(t *testing.T) {
+	if u, err := newTestFS(t).Usage(context.Background()); err != nil || u.Known {
 		t.Errorf("got %+v, %v", u, err)
 	}
 }

@@ -16,145 +16,145 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Level is the level of formats from which on things are removed for good.
-const Level = 2
+// MinPurgeLevel is the level of formats from which on things are removed for good.
+const MinPurgeLevel = 2
 
-// Circle is the records of the circle; *raftnode.Node has them.
-type Circle interface {
-	Directory(func(circlestate.View) error) error
-	Command(context.Context, circlestate.Command) (circlestate.Outcome, error)
+// CircleState is the records of the circle; *raftnode.Node has them.
+type CircleState interface {
+	ViewCircleState(func(circlestate.View) error) error
+	ProposeCommand(context.Context, circlestate.Command) (circlestate.Outcome, error)
 }
 
 // Store is a space.
 type Store interface {
 	space.Store
-	// Weigh returns the contents that end with nodes, and how many bytes nothing else in the space has.
-	Weigh(ctx context.Context, nodes []catalog.NodeID) (contents []manifest.Print, frees int64, err error)
+	// EstimatePurge returns the contents that end with nodes, and how many bytes nothing else in the space has.
+	EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (contents []manifest.Fingerprint, frees int64, err error)
 }
 
-// Trash is the removed files of all people. All fields are needed.
-type Trash struct {
-	Circle Circle
-	Open   func(circlestate.Space) Store
-	Now    func() time.Time
+// Purger is the removed files of all people. All fields are needed.
+type Purger struct {
+	Circle    CircleState
+	OpenStore func(circlestate.Space) Store
+	Now       func() time.Time
 }
 
-// OldBox is a box that must be updated before anything is removed for good.
-type OldBox struct {
+// OutdatedBox is a box that must be updated before anything is removed for good.
+type OutdatedBox struct {
 	Name, House string
 	Keeper      ident.AccountID
 }
 
-// Behind returns those boxes.
-func (t Trash) Behind() (list []OldBox, err error) {
-	err = t.Circle.Directory(func(v circlestate.View) error {
-		for _, b := range v.Behind(Level) {
+// OutdatedBoxes returns those boxes.
+func (t Purger) OutdatedBoxes() (list []OutdatedBox, err error) {
+	err = t.Circle.ViewCircleState(func(v circlestate.View) error {
+		for _, b := range v.BoxesBelowLevel(MinPurgeLevel) {
 			house, _ := v.Roster().House(b.House)
-			list = append(list, OldBox{b.Name, house.Name, b.Keeper})
+			list = append(list, OutdatedBox{b.Name, house.Name, b.Keeper})
 		}
 		return nil
 	})
 	return list, err
 }
 
-// Question is what a person is asked before something goes for good.
-type Question struct {
-	Rows   []catalog.Removed // the latest first; at least one
-	Frees  int64             // bytes, unless another space has them, too
-	Albums []Album
-	Links  []Link
+// PurgePreview is what a person is asked before something goes for good.
+type PurgePreview struct {
+	Items      []catalog.TrashEntry // the latest first; at least one
+	FreedBytes int64                // bytes, unless another space has them, too
+	Albums     []AffectedAlbum
+	Links      []AffectedLink
 
-	who   ident.AccountID
+	user  ident.AccountID
 	space circlestate.Space
 }
 
-// Ask returns the question about one removed thing in a space for which a person cares, or about
-// all for catalog.Root. space.ErrNotFound when there is none, space.ErrOldBox below Level.
-func (t Trash) Ask(ctx context.Context, who ident.AccountID, name string, node catalog.NodeID) (*Question, error) {
-	q := &Question{who: who}
-	err := t.Circle.Directory(func(v circlestate.View) error {
-		if q.space, _ = v.SpaceByName(name); q.space.May(who) < circlestate.Care || q.space.Ended != 0 {
+// Preview returns the question about one removed thing in a space for which a person cares, or about
+// all for catalog.Root. space.ErrNotFound when there is none, space.ErrBoxOutdated below Level.
+func (t Purger) Preview(ctx context.Context, user ident.AccountID, name string, node catalog.NodeID) (*PurgePreview, error) {
+	q := &PurgePreview{user: user}
+	err := t.Circle.ViewCircleState(func(v circlestate.View) error {
+		if q.space, _ = v.SpaceByName(name); q.space.PermissionOf(user) < circlestate.PermissionManage || q.space.DeletedAt != 0 {
 			return space.ErrNotFound
 		}
-		if v.Level() < Level {
-			return space.ErrOldBox
+		if v.Level() < MinPurgeLevel {
+			return space.ErrBoxOutdated
 		}
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	store := t.Open(q.space)
-	if q.Rows, err = removed(ctx, store, func(n catalog.NodeID) bool { return node == catalog.Root || n == node }); err != nil {
+	store := t.OpenStore(q.space)
+	if q.Items, err = listTrash(ctx, store, func(n catalog.NodeID) bool { return node == catalog.Root || n == node }); err != nil {
 		return nil, err
 	}
-	if len(q.Rows) == 0 {
+	if len(q.Items) == 0 {
 		return nil, space.ErrNotFound
 	}
 	var nodes []catalog.NodeID
-	for _, r := range q.Rows {
+	for _, r := range q.Items {
 		nodes = append(nodes, r.Entry.Node)
 	}
-	var contents []manifest.Print
-	if contents, q.Frees, err = store.Weigh(ctx, nodes); err != nil {
+	var contents []manifest.Fingerprint
+	if contents, q.FreedBytes, err = store.EstimatePurge(ctx, nodes); err != nil {
 		return nil, err
 	}
-	return q, t.lookElsewhere(ctx, q, contents)
+	return q, t.findReferences(ctx, q, contents)
 }
 
-// Key tells this question from one about other things: a yes is for what the person has seen.
-func (q *Question) Key() string {
+// ConfirmationKey tells this question from one about other things: a yes is for what the person has seen.
+func (q *PurgePreview) ConfirmationKey() string {
 	sum := sha256.New()
-	for _, r := range q.Rows {
-		fmt.Fprintln(sum, r.Mark())
+	for _, r := range q.Items {
+		fmt.Fprintln(sum, r.Ref())
 	}
 	return fmt.Sprintf("%.16x", sum.Sum(nil))
 }
 
-// End removes the things for good, takes them out of the albums whose keys are given, and ends such
+// Purge removes the things for good, takes them out of the albums whose keys are given, and ends such
 // links. The things go last: after an error the question can be asked again.
-func (t Trash) End(ctx context.Context, q *Question, also []string) error {
+func (t Purger) Purge(ctx context.Context, q *PurgePreview, selectedKeys []string) error {
 	for _, l := range q.Links {
-		if l.Own || slices.Contains(also, l.Key) {
-			if err := t.drop(ctx, l); err != nil {
+		if l.TargetsPurgedItem || slices.Contains(selectedKeys, l.Key) {
+			if err := t.revokeLink(ctx, l); err != nil {
 				return err
 			}
 		}
 	}
 	for _, a := range q.Albums {
-		if slices.Contains(also, a.Key) {
-			if err := t.takeOut(ctx, q.who, a); err != nil {
+		if slices.Contains(selectedKeys, a.Key) {
+			if err := t.purgeFromAlbum(ctx, q.user, a); err != nil {
 				return err
 			}
 		}
 	}
-	return purge(ctx, t.Open(q.space), q.who, q.Rows)
+	return purgeItems(ctx, t.OpenStore(q.space), q.user, q.Items)
 }
 
-// page is how many rows are read at once.
-const page = 1000
+// listPageSize is how many rows are read at once.
+const listPageSize = 1000
 
-func removed(ctx context.Context, s Store, wanted func(catalog.NodeID) bool) (all []catalog.Removed, err error) {
+func listTrash(ctx context.Context, s Store, match func(catalog.NodeID) bool) (all []catalog.TrashEntry, err error) {
 	for from := ""; ; {
-		rows, err := s.Removed(ctx, from, page)
+		rows, err := s.ListTrash(ctx, from, listPageSize)
 		for _, r := range rows {
-			if from = r.Cursor; wanted(r.Entry.Node) {
+			if from = r.Cursor; match(r.Entry.Node) {
 				all = append(all, r)
 			}
 		}
-		if err != nil || len(rows) < page {
+		if err != nil || len(rows) < listPageSize {
 			return all, err
 		}
 	}
 }
 
-func purge(ctx context.Context, s Store, who ident.AccountID, rows []catalog.Removed) error {
-	for part := range slices.Chunk(rows, catalog.MaxPurge) {
+func purgeItems(ctx context.Context, s Store, user ident.AccountID, rows []catalog.TrashEntry) error {
+	for batch := range slices.Chunk(rows, catalog.MaxPurgeRefs) {
 		op := catalog.Op{Kind: catalog.Purge}
-		for _, r := range part {
-			op.Purge = append(op.Purge, r.Mark())
+		for _, r := range batch {
+			op.PurgeRefs = append(op.PurgeRefs, r.Ref())
 		}
-		out, _, err := s.Write(ctx, who, op, 0)
+		out, _, err := s.Write(ctx, user, op, 0)
 		if err != nil {
 			return err
 		}

@@ -15,28 +15,28 @@ import (
 // A bundle is many small files in one request. Its sender gives it a key, and each file a number. What has
 // arrived is remembered by those, so that it is not stored again when the answer was lost.
 const (
-	// MaxBundle is how many files a bundle has at most.
-	MaxBundle = 256
-	// bundleBytes bounds what is remembered of all bundles: those that were quiet for longest are forgotten. Their
+	// MaxBundleFiles is how many files a bundle has at most.
+	MaxBundleFiles = 256
+	// maxBundleCacheBytes bounds what is remembered of all bundles: those that were quiet for longest are forgotten. Their
 	// files are still found by their bytes, as any that is sent twice.
-	bundleBytes = 8 << 20
-	answerBytes = 400 // of an answer or an empty bundle, without names
+	maxBundleCacheBytes = 8 << 20
+	resultOverheadBytes = 400 // of an answer or an empty bundle, without names
 )
 
-// ErrNoBundle says that a list of files is none that a bundle can have.
-var ErrNoBundle = errors.New("upload: no bundle")
+// ErrInvalidBundle says that a list of files is none that a bundle can have.
+var ErrInvalidBundle = errors.New("upload: no bundle")
 
-// Member is a file of a bundle.
-type Member struct {
-	N     int    // from 0 to MaxBundle-1
+// BundleFile is a file of a bundle.
+type BundleFile struct {
+	Index int    // from 0 to MaxBundleFiles-1
 	Size  int64  // at most Small
 	Name  string // see Coming
 	Store Store
 }
 
-// Outcome is what became of a member.
-type Outcome struct {
-	Answer space.Answer // without properties
+// FileResult is what became of a member.
+type FileResult struct {
+	Result space.WriteResult // without properties
 	Err    error
 
 	name string
@@ -48,150 +48,152 @@ type bundleKey struct {
 	key   string
 }
 
-type bundle struct {
-	turn chan struct{} // full while a request works on it
+type bundleState struct {
+	lock chan struct{} // full while a request works on it
 
 	// Guarded by Uploads.mu.
-	arrived map[int]Outcome
-	bytes   int
-	users   int                // requests that have the turn, or wait for it
-	stop    context.CancelFunc // ends the storing of the last that had it
-	last    time.Time
+	storedResults map[int]FileResult
+	memoryBytes   int
+	refCount      int                // requests that have the turn, or wait for it
+	cancelWrites  context.CancelFunc // ends the storing of the last that had it
+	lastUsed      time.Time
 }
 
-// Bundle stores members, whose bytes follow each other in body. It returns the outcomes of these and of all that
-// have arrived under the key before, by their numbers. If body breaks off (space.ErrCut) or ctx ends, the
+// StoreBundle stores members, whose bytes follow each other in body. It returns the outcomes of these and of all that
+// have arrived under the key before, by their numbers. If body breaks off (space.ErrUploadTruncated) or ctx ends, the
 // files that came whole are stored all the same, and the next call waits for that.
-func (u *Uploads) Bundle(ctx context.Context, owner ident.AccountID, key string, members []Member, body io.Reader) (map[int]Outcome, error) {
-	if key == "" || len(key) > 64 || len(members) > MaxBundle || slices.ContainsFunc(members, Member.unfit) {
-		return nil, ErrNoBundle
+func (u *Manager) StoreBundle(ctx context.Context, owner ident.AccountID, key string, files []BundleFile, body io.Reader) (map[int]FileResult, error) {
+	if key == "" || len(key) > 64 || len(files) > MaxBundleFiles || slices.ContainsFunc(files, BundleFile.isInvalid) {
+		return nil, ErrInvalidBundle
 	}
-	life, stop := context.WithCancel(context.WithoutCancel(ctx)) // until Close
-	b, all, err := u.takeTurn(ctx, bundleKey{owner, key}, stop)
+	storeCtx, stop := context.WithCancel(context.WithoutCancel(ctx)) // until Close
+	b, results, err := u.lockBundle(ctx, bundleKey{owner, key}, stop)
 	if err != nil {
 		stop()
 		return nil, err
 	}
-	crowd := u.Crowd()
-	cut := crowd.addMembers(life, members, body, all)
-	over := make(chan struct{})
+	batch := u.NewBatch()
+	readErr := batch.addBundleFiles(storeCtx, files, body, results)
+	done := make(chan struct{})
 	go func() { // ends with the stores, and those with life
-		defer close(over)
-		crowd.Wait()
+		defer close(done)
+		batch.Wait()
 		stop()
-		u.remember(b, all)
+		u.releaseBundle(b, results)
 	}()
 	select {
-	case <-over:
-		return all, cut
+	case <-done:
+		return results, readErr
 	case <-ctx.Done():
-		return nil, errors.Join(space.ErrCut, ctx.Err())
+		return nil, errors.Join(space.ErrUploadTruncated, ctx.Err())
 	}
 }
 
-func (m Member) unfit() bool { return m.N < 0 || m.N >= MaxBundle || m.Size < 0 || m.Size > Small }
+func (m BundleFile) isInvalid() bool {
+	return m.Index < 0 || m.Index >= MaxBundleFiles || m.Size < 0 || m.Size > MaxSmallFileSize
+}
 
-// addMembers adds those that have no outcome in all, and has theirs noted there.
-func (c *Crowd) addMembers(ctx context.Context, members []Member, body io.Reader, all map[int]Outcome) error {
-	for _, m := range members {
+// addBundleFiles adds those that have no outcome in all, and has theirs noted there.
+func (c *Batch) addBundleFiles(ctx context.Context, files []BundleFile, body io.Reader, results map[int]FileResult) error {
+	for _, m := range files {
 		b := make([]byte, m.Size)
 		if _, err := io.ReadFull(body, b); err != nil {
-			return errors.Join(space.ErrCut, err)
+			return errors.Join(space.ErrUploadTruncated, err)
 		}
-		if was, ok := all[m.N]; ok && was.name == m.Name && was.size == m.Size {
+		if previous, ok := results[m.Index]; ok && previous.name == m.Name && previous.size == m.Size {
 			continue
 		}
-		c.addSmall(ctx, Coming{m.Name, m.Store, func(a space.Answer, err error) {
+		c.addSmallFile(ctx, BatchFile{m.Name, m.Store, func(a space.WriteResult, err error) {
 			a.Info.Props = nil
-			all[m.N] = Outcome{a, err, m.Name, m.Size}
+			results[m.Index] = FileResult{a, err, m.Name, m.Size}
 		}}, b)
 	}
 	return nil
 }
 
-// takeTurn waits until nobody else works on a bundle, and returns a copy of what has arrived of it. The caller ends with remember.
-func (u *Uploads) takeTurn(ctx context.Context, k bundleKey, stop context.CancelFunc) (*bundle, map[int]Outcome, error) {
-	b, err := u.use(k)
+// lockBundle waits until nobody else works on a bundle, and returns a copy of what has arrived of it. The caller ends with remember.
+func (u *Manager) lockBundle(ctx context.Context, k bundleKey, stop context.CancelFunc) (*bundleState, map[int]FileResult, error) {
+	b, err := u.retainBundle(k)
 	if err != nil {
 		return nil, nil, err
 	}
 	select {
-	case b.turn <- struct{}{}:
+	case b.lock <- struct{}{}:
 	case <-ctx.Done():
-		err = errors.Join(space.ErrCut, ctx.Err())
+		err = errors.Join(space.ErrUploadTruncated, ctx.Err())
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if err == nil && u.closed {
-		<-b.turn
+		<-b.lock
 		err = ErrBusy
 	}
 	if err != nil {
-		b.users--
+		b.refCount--
 		return nil, nil, err
 	}
-	b.stop = stop
-	return b, maps.Clone(b.arrived), nil
+	b.cancelWrites = stop
+	return b, maps.Clone(b.storedResults), nil
 }
 
-// use finds or makes a bundle, and counts one more user of it. ErrBusy when there are too many.
-func (u *Uploads) use(k bundleKey) (*bundle, error) {
+// retainBundle finds or makes a bundle, and counts one more user of it. ErrBusy when there are too many.
+func (u *Manager) retainBundle(k bundleKey) (*bundleState, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	all, own := 0, 0
+	total, ofOwner := 0, 0
 	for other, b := range u.bundles {
-		if all += b.users; other.owner == k.owner {
-			own += b.users
+		if total += b.refCount; other.owner == k.owner {
+			ofOwner += b.refCount
 		}
 	}
-	if u.closed || all >= MaxOpen || own >= MaxPerson {
+	if u.closed || total >= MaxActiveUploads || ofOwner >= MaxActivePerUser {
 		return nil, ErrBusy
 	}
 	if u.bundles[k] == nil {
-		u.tidyBundles()
-		u.bundles[k] = &bundle{turn: make(chan struct{}, 1), arrived: map[int]Outcome{}, stop: func() {}}
+		u.evictBundles()
+		u.bundles[k] = &bundleState{lock: make(chan struct{}, 1), storedResults: map[int]FileResult{}, cancelWrites: func() {}}
 	}
-	u.bundles[k].users++
+	u.bundles[k].refCount++
 	return u.bundles[k], nil
 }
 
-// remember ends a turn. A file that was refused may be tried again.
-func (u *Uploads) remember(b *bundle, all map[int]Outcome) {
+// releaseBundle ends a turn. A file that was refused may be tried again.
+func (u *Manager) releaseBundle(b *bundleState, results map[int]FileResult) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	b.arrived, b.bytes = map[int]Outcome{}, 0
-	for n, o := range all {
+	b.storedResults, b.memoryBytes = map[int]FileResult{}, 0
+	for n, o := range results {
 		if o.Err == nil {
-			b.arrived[n] = o
-			b.bytes += answerBytes + len(o.name) + len(o.Answer.Info.Path) + len(o.Answer.Meant)
+			b.storedResults[n] = o
+			b.memoryBytes += resultOverheadBytes + len(o.name) + len(o.Result.Info.Path) + len(o.Result.RequestedPath)
 		}
 	}
-	b.users, b.last = b.users-1, u.now()
-	<-b.turn
-	u.tidyBundles()
+	b.refCount, b.lastUsed = b.refCount-1, u.now()
+	<-b.lock
+	u.evictBundles()
 }
 
-// tidyBundles forgets what is old or too much. mu is held.
-func (u *Uploads) tidyBundles() {
+// evictBundles forgets what is old or too much. mu is held.
+func (u *Manager) evictBundles() {
 	for {
-		var quietest bundleKey
-		var q *bundle
+		var oldestKey bundleKey
+		var oldest *bundleState
 		total := 0
 		for k, b := range u.bundles {
-			if total += max(b.bytes, bundleBytes/maxKnown); b.users == 0 && (q == nil || b.last.Before(q.last)) {
-				quietest, q = k, b
+			if total += max(b.memoryBytes, maxBundleCacheBytes/maxTrackedUploads); b.refCount == 0 && (oldest == nil || b.lastUsed.Before(oldest.lastUsed)) {
+				oldestKey, oldest = k, b
 			}
 		}
-		if q == nil || total <= bundleBytes && u.now().Sub(q.last) <= kept {
+		if oldest == nil || total <= maxBundleCacheBytes && u.now().Sub(oldest.lastUsed) <= resultRetention {
 			return
 		}
-		delete(u.bundles, quietest)
+		delete(u.bundles, oldestKey)
 	}
 }
 
-// Arrived returns the members of a bundle that have arrived, by their numbers; none of one that is not known.
+// BundleResults returns the members of a bundle that have arrived, by their numbers; none of one that is not known.
 // It waits for those that are being stored, or for ctx. Nobody changes the map.
-func (u *Uploads) Arrived(ctx context.Context, owner ident.AccountID, key string) map[int]Outcome {
+func (u *Manager) BundleResults(ctx context.Context, owner ident.AccountID, key string) map[int]FileResult {
 	u.mu.Lock()
 	b := u.bundles[bundleKey{owner, key}]
 	u.mu.Unlock()
@@ -199,11 +201,11 @@ func (u *Uploads) Arrived(ctx context.Context, owner ident.AccountID, key string
 		return nil
 	}
 	select {
-	case b.turn <- struct{}{}:
-		<-b.turn
+	case b.lock <- struct{}{}:
+		<-b.lock
 	case <-ctx.Done():
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return b.arrived
+	return b.storedResults
 }

@@ -16,134 +16,134 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-const trip = 100 * time.Millisecond
+const roundTripTime = 100 * time.Millisecond
 
-// far is a store whose names take a round trip.
-type far struct {
-	shelf
+// slowStore is a store whose names take a round trip.
+type slowStore struct {
+	fakeStore
 
-	mu         sync.Mutex // guards what follows
-	named      []string
-	open, most int
+	mu                    sync.Mutex // guards what follows
+	named                 []string
+	inFlight, maxInFlight int
 }
 
-func (f *far) Name(ctx context.Context, c manifest.Content) (space.Answer, error) {
+func (f *slowStore) CreateFile(ctx context.Context, c manifest.Content) (space.WriteResult, error) {
 	f.mu.Lock()
-	f.open++
-	f.most = max(f.most, f.open)
+	f.inFlight++
+	f.maxInFlight = max(f.maxInFlight, f.inFlight)
 	f.mu.Unlock()
-	time.Sleep(trip)
+	time.Sleep(roundTripTime)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.open--
+	f.inFlight--
 	if string(c.Inline) == "no" {
-		return space.Answer{}, space.ErrFull
+		return space.WriteResult{}, space.ErrFull
 	}
 	f.named = append(f.named, string(c.Inline))
-	return space.Answer{Kept: 2}, ctx.Err()
+	return space.WriteResult{Copies: 2}, ctx.Err()
 }
 
-// members returns n of two bytes each, and those bytes.
-func members(n int, store Store) (ms []Member, body string) {
+// makeBundleFiles returns n of two bytes each, and those bytes.
+func makeBundleFiles(n int, store Store) (ms []BundleFile, body string) {
 	for i := range n {
-		ms, body = append(ms, Member{i, 2, fmt.Sprint(i), store}), body+fmt.Sprintf("%02x", i)
+		ms, body = append(ms, BundleFile{i, 2, fmt.Sprint(i), store}), body+fmt.Sprintf("%02x", i)
 	}
 	return ms, body
 }
 
-func TestABundleTakesOneRoundTrip(t *testing.T) {
+func TestStoreBundle_TakesOneRoundTrip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ms, body := members(100, &far{})
+		ms, body := makeBundleFiles(100, &slowStore{})
 		began := time.Now()
-		got, err := New(nil).Bundle(t.Context(), ada, "k", ms, strings.NewReader("no"+body[2:]))
-		if err != nil || len(got) != 100 || time.Since(began) != trip {
+		got, err := NewManager(nil).StoreBundle(t.Context(), testUser, "k", ms, strings.NewReader("no"+body[2:]))
+		if err != nil || len(got) != 100 || time.Since(began) != roundTripTime {
 			t.Fatalf("%d outcomes after %v, %v", len(got), time.Since(began), err)
 		}
-		if !errors.Is(got[0].Err, space.ErrFull) || got[1].Err != nil || got[1].Answer.Kept != 2 {
+		if !errors.Is(got[0].Err, space.ErrFull) || got[1].Err != nil || got[1].Result.Copies != 2 {
 			t.Errorf("%+v and %+v; want each its own", got[0], got[1])
 		}
 	})
 }
 
 // The line breaks within a file, and the next try comes while the first ones still wait for the other houses.
-func TestABundleThatBreaksOffStoresNothingTwice(t *testing.T) {
+func TestStoreBundle_RetryAfterTruncationStoresNothingTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, store := New(nil), &far{}
-		ms, body := members(10, store)
-		gone, leave := context.WithTimeout(t.Context(), trip/2)
-		defer leave()
-		if _, err := u.Bundle(gone, ada, "k", ms, strings.NewReader(body[:9])); !errors.Is(err, space.ErrCut) {
+		u, store := NewManager(nil), &slowStore{}
+		ms, body := makeBundleFiles(10, store)
+		shortCtx, cancel := context.WithTimeout(t.Context(), roundTripTime/2)
+		defer cancel()
+		if _, err := u.StoreBundle(shortCtx, testUser, "k", ms, strings.NewReader(body[:9])); !errors.Is(err, space.ErrUploadTruncated) {
 			t.Fatal(err)
 		}
-		if got, err := u.Bundle(t.Context(), ada, "k", nil, nil); len(got) != 4 || err != nil {
+		if got, err := u.StoreBundle(t.Context(), testUser, "k", nil, nil); len(got) != 4 || err != nil {
 			t.Errorf("%d have arrived, %v; want the 4 that came whole", len(got), err)
 		}
-		if got := u.Arrived(t.Context(), "somebody else", "k"); got != nil {
+		if got := u.BundleResults(t.Context(), "somebody else", "k"); got != nil {
 			t.Errorf("somebody else hears of %d", len(got))
 		}
-		got, err := u.Bundle(t.Context(), ada, "k", ms, strings.NewReader(body))
+		got, err := u.StoreBundle(t.Context(), testUser, "k", ms, strings.NewReader(body))
 		if slices.Sort(store.named); err != nil || len(got) != 10 || strings.Join(store.named, "") != body {
 			t.Errorf("%d outcomes, %v; stored: %q", len(got), err, store.named)
 		}
-		other := []Member{{0, 2, "another file under the same number", store}}
-		if _, err := u.Bundle(t.Context(), ada, "k", other, strings.NewReader("zz")); err != nil || !slices.Contains(store.named, "zz") {
+		other := []BundleFile{{0, 2, "another file under the same number", store}}
+		if _, err := u.StoreBundle(t.Context(), testUser, "k", other, strings.NewReader("zz")); err != nil || !slices.Contains(store.named, "zz") {
 			t.Errorf("%v; stored: %q", err, store.named)
 		}
 	})
 }
 
-func TestFilesOfOneNameKeepTheirOrder(t *testing.T) {
+func TestBatch_PreservesOrderOfFilesWithSameName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, crowd, told := &far{}, New(nil).Crowd(), ""
+		store, batch, reported := &slowStore{}, NewManager(nil).NewBatch(), ""
 		for _, text := range []string{"a", "A", "b", "a"} {
-			crowd.Add(t.Context(), Coming{text, store, func(space.Answer, error) { told += text }}, strings.NewReader(text))
+			batch.Add(t.Context(), BatchFile{text, store, func(space.WriteResult, error) { reported += text }}, strings.NewReader(text))
 		}
-		crowd.Wait()
-		if named := strings.ReplaceAll(strings.Join(store.named, ""), "b", ""); told != "aAba" || named != "aAa" || store.most != 2 {
-			t.Errorf("told %q, named %q, %d at once", told, named, store.most)
+		batch.Wait()
+		if created := strings.ReplaceAll(strings.Join(store.named, ""), "b", ""); reported != "aAba" || created != "aAa" || store.maxInFlight != 2 {
+			t.Errorf("told %q, named %q, %d at once", reported, created, store.maxInFlight)
 		}
 	})
 }
 
-func TestBundlesAreBounded(t *testing.T) {
+func TestStoreBundle_EnforcesLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, store := New(nil), &far{}
-		for _, m := range []Member{{N: -1}, {N: MaxBundle}, {Size: -1}, {Size: Small + 1}} {
-			if _, err := u.Bundle(t.Context(), ada, "k", []Member{m}, nil); !errors.Is(err, ErrNoBundle) {
+		u, store := NewManager(nil), &slowStore{}
+		for _, m := range []BundleFile{{Index: -1}, {Index: MaxBundleFiles}, {Size: -1}, {Size: MaxSmallFileSize + 1}} {
+			if _, err := u.StoreBundle(t.Context(), testUser, "k", []BundleFile{m}, nil); !errors.Is(err, ErrInvalidBundle) {
 				t.Errorf("%+v: %v", m, err)
 			}
 		}
-		ms, body := members(MaxBundle, store)
+		ms, body := makeBundleFiles(MaxBundleFiles, store)
 		for i := range ms {
 			ms[i].Name += strings.Repeat("n", 8<<10)
 		}
-		for i := range MaxPerson {
-			go u.Bundle(t.Context(), ada, fmt.Sprint(i), ms, strings.NewReader(body))
+		for i := range MaxActivePerUser {
+			go u.StoreBundle(t.Context(), testUser, fmt.Sprint(i), ms, strings.NewReader(body))
 		}
 		synctest.Wait()
-		if _, err := u.Bundle(t.Context(), ada, "more", nil, nil); !errors.Is(err, ErrBusy) {
+		if _, err := u.StoreBundle(t.Context(), testUser, "more", nil, nil); !errors.Is(err, ErrBusy) {
 			t.Errorf("one too many: %v", err)
 		}
 		time.Sleep(time.Minute)
 		known := 0
-		for i := range MaxPerson {
-			known += len(u.Arrived(t.Context(), ada, fmt.Sprint(i)))
+		for i := range MaxActivePerUser {
+			known += len(u.BundleResults(t.Context(), testUser, fmt.Sprint(i)))
 		}
-		if store.most > crowdBytes/crowdLeast || len(store.named) != MaxPerson*MaxBundle || known == 0 || known<<13 > bundleBytes {
-			t.Errorf("%d at once, %d stored, %d remembered", store.most, len(store.named), known)
+		if store.maxInFlight > maxBatchMemoryBytes/minFileMemoryBytes || len(store.named) != MaxActivePerUser*MaxBundleFiles || known == 0 || known<<13 > maxBundleCacheBytes {
+			t.Errorf("%d at once, %d stored, %d remembered", store.maxInFlight, len(store.named), known)
 		}
 	})
 }
 
-func TestCloseEndsABundle(t *testing.T) {
+func TestClose_CancelsBundle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, store := New(nil), &far{}
-		ms, body := members(3, store)
-		go u.Bundle(t.Context(), ada, "k", ms, strings.NewReader(body))
+		u, store := NewManager(nil), &slowStore{}
+		ms, body := makeBundleFiles(3, store)
+		go u.StoreBundle(t.Context(), testUser, "k", ms, strings.NewReader(body))
 		synctest.Wait()
 		u.Close()
-		if _, err := u.Bundle(t.Context(), ada, "k", nil, io.MultiReader()); store.open > 0 || store.keeps() == nil || !errors.Is(err, ErrBusy) {
-			t.Errorf("%d are still being stored; the next: %v", store.open, err)
+		if _, err := u.StoreBundle(t.Context(), testUser, "k", nil, io.MultiReader()); store.inFlight > 0 || store.stageCtxErr() == nil || !errors.Is(err, ErrBusy) {
+			t.Errorf("%d are still being stored; the next: %v", store.inFlight, err)
 		}
 	})
 }

@@ -6,7 +6,7 @@
 // need its place: what is here of it stays in the store, and it goes on from there. A box
 // that restarts forgets what was half here, and the file begins anew.
 //
-// Small files come many in one request, and are stored side by side: see Crowd and Uploads.Bundle.
+// Small files come many in one request, and are stored side by side: see Crowd and Manager.StoreBundle.
 package upload
 
 import (
@@ -29,200 +29,200 @@ import (
 
 // What may be stored at once: each such upload holds a few chunks in memory.
 const (
-	MaxOpen   = 12
-	MaxPerson = 6
-	// Idle is how long nothing must have come of an upload that gives way to another.
-	Idle = 500 * time.Millisecond
-	// Patience is how long an upload waits for its next piece: the store keeps what
+	MaxActiveUploads = 12
+	MaxActivePerUser = 6
+	// MinIdleBeforeSuspend is how long nothing must have come of an upload that gives way to another.
+	MinIdleBeforeSuspend = 500 * time.Millisecond
+	// ResumeTimeout is how long an upload waits for its next piece: the store keeps what
 	// nothing names for a week.
-	Patience = 3 * 24 * time.Hour
-	// kept is how long the outcome of a finished one can be asked for.
-	kept = time.Hour
-	// maxKnown bounds those that are remembered: who was quiet for longest is forgotten.
-	maxKnown = 4096
+	ResumeTimeout = 3 * 24 * time.Hour
+	// resultRetention is how long the outcome of a finished one can be asked for.
+	resultRetention = time.Hour
+	// maxTrackedUploads bounds those that are remembered: who was quiet for longest is forgotten.
+	maxTrackedUploads = 4096
 )
 
 // Errors beside those of the store.
 var (
-	// ErrUnknown: there is no such upload, or it was given up.
-	ErrUnknown = errors.New("upload: unknown")
+	// ErrUnknownUpload: there is no such upload, or it was given up.
+	ErrUnknownUpload = errors.New("upload: unknown")
 	// ErrBusy: too many are being sent in this moment.
 	ErrBusy = errors.New("upload: too many are under way")
-	// ErrElsewhere: the piece does not begin where the last one ended.
-	ErrElsewhere = errors.New("upload: a piece from elsewhere")
+	// ErrWrongOffset: the piece does not begin where the last one ended.
+	ErrWrongOffset = errors.New("upload: a piece from elsewhere")
 )
 
 // Store is where the bytes of one file go.
 type Store interface {
-	// Keep stores all that r gives, without a name, for as long as ctx lasts.
-	Keep(ctx context.Context, r io.Reader) (manifest.Content, error)
-	// Kept gives it back.
-	Kept(ctx context.Context, c manifest.Content) io.ReadCloser
-	// Name gives the file its place when all of it is here.
-	Name(ctx context.Context, c manifest.Content) (space.Answer, error)
+	// Stage stores all that r gives, without a name, for as long as ctx lasts.
+	Stage(ctx context.Context, r io.Reader) (manifest.Content, error)
+	// OpenStaged gives it back.
+	OpenStaged(ctx context.Context, c manifest.Content) io.ReadCloser
+	// CreateFile gives the file its place when all of it is here.
+	CreateFile(ctx context.Context, c manifest.Content) (space.WriteResult, error)
 }
 
-// File says which file of which person it is. The same file, chosen again after the
+// FileSpec says which file of which person it is. The same file, chosen again after the
 // page was loaded anew, goes on where it was.
-type File struct {
+type FileSpec struct {
 	Owner ident.AccountID
 	// Space and Path are where it goes; Path is clean.
 	Space, Path string
 	// Size in bytes, or Endless.
 	Size int64
-	// Modified is the file's own time, in milliseconds.
-	Modified int64
+	// ModTimeMillis is the file's own time, in milliseconds.
+	ModTimeMillis int64
 	// Key tells apart what is alike in all that: phones call many photos image.jpg.
 	Key string
 }
 
-// Endless is the Size of a file whose end only its sender knows: the store never names it. See Rest.
-const Endless = math.MaxInt64
+// UnknownSize is the Size of a file whose end only its sender knows: the store never names it. See Rest.
+const UnknownSize = math.MaxInt64
 
-// Uploads are those of a box. They are safe for concurrent use.
-type Uploads struct {
+// Manager are those of a box. They are safe for concurrent use.
+type Manager struct {
 	now func() time.Time
 
-	memory *semaphore.Weighted // bytes of crowds
-	places sync.Mutex          // held while an upload looks for a place to be stored
+	batchMemory *semaphore.Weighted // bytes of crowds
+	slotMu      sync.Mutex          // held while an upload looks for a place to be stored
 
-	mu      sync.Mutex // guards what follows
-	byID    map[string]*entry
-	bundles map[bundleKey]*bundle
-	closed  bool
+	mu       sync.Mutex // guards what follows
+	sessions map[string]*session
+	bundles  map[bundleKey]*bundleState
+	closed   bool
 }
 
-// New returns no uploads. A nil now is time.Now.
-func New(now func() time.Time) *Uploads {
+// NewManager returns no uploads. A nil now is time.Now.
+func NewManager(now func() time.Time) *Manager {
 	if now == nil {
 		now = time.Now
 	}
-	return &Uploads{now: now, memory: semaphore.NewWeighted(crowdBytes), byID: map[string]*entry{}, bundles: map[bundleKey]*bundle{}}
+	return &Manager{now: now, batchMemory: semaphore.NewWeighted(maxBatchMemoryBytes), sessions: map[string]*session{}, bundles: map[bundleKey]*bundleState{}}
 }
 
 // Begin begins an upload, or finds the one of the same file that is under way, and
 // returns its ID and how many bytes are here. The store works until the upload is
 // over or ctx ends: ctx must not be that of one request.
-func (u *Uploads) Begin(ctx context.Context, f File, store Store) (id string, at int64, err error) {
+func (u *Manager) Begin(ctx context.Context, f FileSpec, store Store) (id string, offset int64, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.closed {
 		return "", 0, ErrBusy
 	}
-	u.tidy()
-	for _, e := range u.byID {
-		if e.file == f && !e.finished() {
-			return e.id, e.have(), nil
+	u.evictSessions()
+	for _, e := range u.sessions {
+		if e.file == f && !e.isFinished() {
+			return e.id, e.offset(), nil
 		}
 	}
-	e := &entry{file: f, id: rand.Text(), store: store, life: ctx, now: u.now, last: u.now()}
-	u.byID[e.id] = e
+	e := &session{file: f, id: rand.Text(), store: store, ctx: ctx, now: u.now, lastActivity: u.now()}
+	u.sessions[e.id] = e
 	return e.id, 0, nil
 }
 
-// tidy forgets what nobody asks for any more. mu is held.
-func (u *Uploads) tidy() {
-	var quietest *entry
-	for id, e := range u.byID {
-		quiet := e.quiet()
-		if quiet > Patience || e.finished() && quiet > kept {
-			delete(u.byID, id)
-			go e.end() // the store has to notice
+// evictSessions forgets what nobody asks for any more. mu is held.
+func (u *Manager) evictSessions() {
+	var idlest *session
+	for id, e := range u.sessions {
+		idle := e.idleTime()
+		if idle > ResumeTimeout || e.isFinished() && idle > resultRetention {
+			delete(u.sessions, id)
+			go e.abort() // the store has to notice
 			continue
 		}
-		if quietest == nil || quiet > quietest.quiet() {
-			quietest = e
+		if idlest == nil || idle > idlest.idleTime() {
+			idlest = e
 		}
 	}
-	if len(u.byID) >= maxKnown {
-		delete(u.byID, quietest.id)
-		go quietest.end()
+	if len(u.sessions) >= maxTrackedUploads {
+		delete(u.sessions, idlest.id)
+		go idlest.abort()
 	}
 }
 
-func (u *Uploads) find(owner ident.AccountID, id string) (*entry, error) {
+func (u *Manager) findSession(owner ident.AccountID, id string) (*session, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	e := u.byID[id]
+	e := u.sessions[id]
 	if e == nil || e.file.Owner != owner {
-		return nil, ErrUnknown
+		return nil, ErrUnknownUpload
 	}
 	return e, nil
 }
 
-// State is how far an upload is.
-type State struct {
-	// At is how many bytes are here.
-	At int64
+// Progress is how far an upload is.
+type Progress struct {
+	// Offset is how many bytes are here.
+	Offset int64
 	// Done is true when the file is where it belongs, as Answer says.
 	Done   bool
-	Answer space.Answer
+	Result space.WriteResult
 }
 
-// Look returns how far an upload is; the error is the store's.
-func (u *Uploads) Look(owner ident.AccountID, id string) (State, error) {
-	e, err := u.find(owner, id)
+// Progress returns how far an upload is; the error is the store's.
+func (u *Manager) Progress(owner ident.AccountID, id string) (Progress, error) {
+	e, err := u.findSession(owner, id)
 	if err != nil {
-		return State{}, err
+		return Progress{}, err
 	}
 	return e.state()
 }
 
-// Piece takes the bytes of the file from an offset on, which must be where the last
+// WritePiece takes the bytes of the file from an offset on, which must be where the last
 // piece ended. A piece that breaks off counts as far as it came. With the last byte
 // it waits for the store, or for ctx.
-func (u *Uploads) Piece(ctx context.Context, owner ident.AccountID, id string, from int64, body io.Reader) (State, error) {
-	e, err := u.find(owner, id)
+func (u *Manager) WritePiece(ctx context.Context, owner ident.AccountID, id string, from int64, body io.Reader) (Progress, error) {
+	e, err := u.findSession(owner, id)
 	if err != nil {
-		return State{}, err
+		return Progress{}, err
 	}
-	if !e.piece.TryLock() { // the one before has not noticed yet that it is cut
-		return State{At: e.have()}, ErrElsewhere
+	if !e.pieceMu.TryLock() { // the one before has not noticed yet that it is cut
+		return Progress{Offset: e.offset()}, ErrWrongOffset
 	}
-	defer e.piece.Unlock()
-	if e.finished() {
+	defer e.pieceMu.Unlock()
+	if e.isFinished() {
 		return e.state()
 	}
-	if at := e.have(); from != at {
-		return State{At: at}, ErrElsewhere
+	if offset := e.offset(); from != offset {
+		return Progress{Offset: offset}, ErrWrongOffset
 	}
-	run, err := u.running(ctx, e)
+	worker, err := u.ensureWorker(ctx, e)
 	if err != nil {
-		return State{At: e.have()}, err
+		return Progress{Offset: e.offset()}, err
 	}
-	if err := e.take(run, body); err != nil {
-		return State{At: e.have()}, err
+	if err := e.writePiece(worker, body); err != nil {
+		return Progress{Offset: e.offset()}, err
 	}
-	if e.have() < e.file.Size {
-		return State{At: e.have()}, nil
+	if e.offset() < e.file.Size {
+		return Progress{Offset: e.offset()}, nil
 	}
-	run.pipe.Close() // the end of the file
+	worker.pipe.Close() // the end of the file
 	select {
-	case <-run.over:
+	case <-worker.done:
 		return e.state()
 	case <-ctx.Done():
-		return State{At: e.have()}, ctx.Err()
+		return Progress{Offset: e.offset()}, ctx.Err()
 	}
 }
 
-// running has the store work on an upload. When too many are being stored, the one that was
+// ensureWorker has the store work on an upload. When too many are being stored, the one that was
 // left for longest gives way; ErrBusy when all are being sent.
-func (u *Uploads) running(ctx context.Context, e *entry) (*run, error) {
-	if run := e.atWork(); run != nil {
-		return run, nil
+func (u *Manager) ensureWorker(ctx context.Context, e *session) (*storeWorker, error) {
+	if worker := e.currentWorker(); worker != nil {
+		return worker, nil
 	}
-	u.places.Lock()
-	defer u.places.Unlock()
+	u.slotMu.Lock()
+	defer u.slotMu.Unlock()
 	for range 8 {
-		rival, full := u.crowded(e.file.Owner)
+		candidate, full := u.findSuspendCandidate(e.file.Owner)
 		if !full {
-			return e.start()
+			return e.startWorker()
 		}
-		if rival != nil && rival.giveWay() {
+		if candidate != nil && candidate.trySuspend() {
 			continue
 		}
 		select {
-		case <-time.After(Idle / 4):
+		case <-time.After(MinIdleBeforeSuspend / 4):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -230,76 +230,76 @@ func (u *Uploads) running(ctx context.Context, e *entry) (*run, error) {
 	return nil, ErrBusy
 }
 
-// crowded reports whether there is no place for one more upload of a person, and who of
+// findSuspendCandidate reports whether there is no place for one more upload of a person, and who of
 // those that have one was left for longest: of the person's own if they have too many.
-func (u *Uploads) crowded(owner ident.AccountID) (rival *entry, full bool) {
+func (u *Manager) findSuspendCandidate(owner ident.AccountID) (candidate *session, full bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	var all, own []*entry
-	for _, e := range u.byID {
-		if e.atWork() == nil {
+	var all, ofOwner []*session
+	for _, e := range u.sessions {
+		if e.currentWorker() == nil {
 			continue
 		}
 		all = append(all, e)
 		if e.file.Owner == owner {
-			own = append(own, e)
+			ofOwner = append(ofOwner, e)
 		}
 	}
-	among := all
-	if len(own) >= MaxPerson {
-		among = own
-	} else if len(all) < MaxOpen {
+	candidates := all
+	if len(ofOwner) >= MaxActivePerUser {
+		candidates = ofOwner
+	} else if len(all) < MaxActiveUploads {
 		return nil, false
 	}
-	rival = slices.MaxFunc(among, func(a, b *entry) int { return int(a.quiet() - b.quiet()) })
-	if rival.quiet() < Idle {
+	candidate = slices.MaxFunc(candidates, func(a, b *session) int { return int(a.idleTime() - b.idleTime()) })
+	if candidate.idleTime() < MinIdleBeforeSuspend {
 		return nil, true
 	}
-	return rival, true
+	return candidate, true
 }
 
-// Rest has the store finish what is here of an upload, and returns it. It is kept until Stop;
-// more pieces may follow. ErrElsewhere while one arrives.
-func (u *Uploads) Rest(owner ident.AccountID, id string) (manifest.Content, error) {
-	e, err := u.find(owner, id)
+// Flush has the store finish what is here of an upload, and returns it. It is kept until Stop;
+// more pieces may follow. ErrWrongOffset while one arrives.
+func (u *Manager) Flush(owner ident.AccountID, id string) (manifest.Content, error) {
+	e, err := u.findSession(owner, id)
 	if err != nil {
 		return manifest.Content{}, err
 	}
-	if !e.giveWay() {
-		return manifest.Content{}, ErrElsewhere
+	if !e.trySuspend() {
+		return manifest.Content{}, ErrWrongOffset
 	}
-	return e.kept()
+	return e.partialContent()
 }
 
-// Stop gives an upload up; nothing of it is seen.
-func (u *Uploads) Stop(owner ident.AccountID, id string) error {
-	e, err := u.find(owner, id)
+// Abort gives an upload up; nothing of it is seen.
+func (u *Manager) Abort(owner ident.AccountID, id string) error {
+	e, err := u.findSession(owner, id)
 	if err != nil {
 		return err
 	}
 	u.mu.Lock()
-	delete(u.byID, id)
+	delete(u.sessions, id)
 	u.mu.Unlock()
-	e.end()
+	e.abort()
 	return nil
 }
 
 // Close gives all uploads up that are under way, and waits for their stores.
-func (u *Uploads) Close() {
+func (u *Manager) Close() {
 	u.mu.Lock()
-	open := slices.Collect(maps.Values(u.byID))
-	clear(u.byID)
+	open := slices.Collect(maps.Values(u.sessions))
+	clear(u.sessions)
 	u.closed = true
 	bundles := slices.Collect(maps.Values(u.bundles))
 	for _, b := range bundles {
-		b.stop()
+		b.cancelWrites()
 	}
 	u.mu.Unlock()
 	for _, e := range open {
-		e.end()
+		e.abort()
 	}
 	for _, b := range bundles {
-		b.turn <- struct{}{}
-		<-b.turn
+		b.lock <- struct{}{}
+		<-b.lock
 	}
 }

@@ -9,69 +9,71 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// DataDisks has a box keep its data on a disk that lasts longer than its card. Choose
+// DataDiskManager has a box keep its data on a disk that lasts longer than its card. Choose
 // erases the disk, once its name was typed, and the box restarts and moves there.
-type DataDisks interface {
-	Targets() []datadisk.Target
-	Choose(ctx context.Context, device, typed string) (datadisk.Target, error)
+type DataDiskManager interface {
+	Candidates() []datadisk.Candidate
+	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.Candidate, error)
 }
 
 // DataDisk is a disk that could keep the data of a box.
 type DataDisk struct {
-	Device string `json:"device"`
-	Name   string `json:"name"` // is typed to have it erased
-	Words  string `json:"words"`
-	Box    bool   `json:"box,omitempty"` // it may hold the files of a box, which are lost when it is erased
+	Device         string `json:"device"`
+	Name           string `json:"name"` // is typed to have it erased
+	Description    string `json:"words"`
+	MayHoldBoxData bool   `json:"box,omitempty"` // it may hold the files of a box, which are lost when it is erased
 }
 
-// DataDiskOrder has a box move what it keeps to a disk.
-type DataDiskOrder struct {
-	Device string `json:"device"`
-	Typed  string `json:"typed"` // the name of the disk, as typed
+// ChooseDiskRequest has a box move what it keeps to a disk.
+type ChooseDiskRequest struct {
+	Device    string `json:"device"`
+	TypedName string `json:"typed"` // the name of the disk, as typed
 }
 
-// CodeDisk is the code of errors about the data disk.
-const CodeDisk = "disk"
+// CodeDataDisk is the code of errors about the data disk.
+const CodeDataDisk = "disk"
 
-func (s *server) dataDisks(*http.Request) (any, error) {
+func (s *server) handleListDataDisks(*http.Request) (any, error) {
 	list := []DataDisk{}
-	if s.Disks == nil {
+	if s.DataDisks == nil {
 		return list, nil
 	}
-	for _, t := range s.Disks.Targets() {
-		list = append(list, dataDisk(t))
+	for _, t := range s.DataDisks.Candidates() {
+		list = append(list, dataDiskFromTarget(t))
 	}
 	return list, nil
 }
 
-func (s *server) chooseDisk(r *http.Request) (any, error) {
-	var o DataDiskOrder
-	if err := decode(r, &o); err != nil {
+func (s *server) handleChooseDisk(r *http.Request) (any, error) {
+	var o ChooseDiskRequest
+	if err := decodeRequest(r, &o); err != nil {
 		return nil, err
 	}
-	if s.Disks == nil {
-		return nil, &Error{CodeDisk, "This box does not run from a card, so there is nothing to move. Nothing was changed. Use redhen with a state directory on the disk."}
+	if s.DataDisks == nil {
+		return nil, &Error{CodeDataDisk, "This box does not run from a card, so there is nothing to move. Nothing was changed. Use redhen with a state directory on the disk."}
 	}
-	t, err := s.Disks.Choose(r.Context(), o.Device, o.Typed)
-	if r, ok := errors.AsType[*flash.Refusal](err); ok {
-		return nil, &Error{CodeDisk, r.Sentence}
+	t, err := s.DataDisks.FormatAndAssign(r.Context(), o.Device, o.TypedName)
+	if r, ok := errors.AsType[*flash.RefusedError](err); ok {
+		return nil, &Error{CodeDataDisk, r.Message}
 	}
 	if err != nil {
 		s.Logger.Warn("data disk", "device", o.Device, "err", err)
-		return nil, &Error{CodeDisk, "The disk could not be made ready. What was on it may be lost; what this box keeps is on its card as before. Try another disk."}
+		return nil, &Error{CodeDataDisk, "The disk could not be made ready. What was on it may be lost; what this box keeps is on its card as before. Try another disk."}
 	}
-	return dataDisk(t), nil
+	return dataDiskFromTarget(t), nil
 }
 
-func dataDisk(t datadisk.Target) DataDisk { return DataDisk{t.Device, t.Name, t.Words, t.Box} }
+func dataDiskFromTarget(t datadisk.Candidate) DataDisk {
+	return DataDisk{t.Device, t.Name, t.Description, t.HasDataPartition}
+}
 
-// DataDisks lists the disks that could keep the box's data.
+// DataDiskManager lists the disks that could keep the box's data.
 func (c *Client) DataDisks(ctx context.Context) ([]DataDisk, error) {
-	return got[[]DataDisk](ctx, c, "GET", "/v1/disks", nil)
+	return fetchJSON[[]DataDisk](ctx, c, "GET", "/v1/disks", nil)
 }
 
 // ChooseDisk has the box erase a disk, restart, and move what it keeps there; the first
 // takes minutes.
-func (c *Client) ChooseDisk(ctx context.Context, o DataDiskOrder) (DataDisk, error) {
-	return got[DataDisk](ctx, c, "POST", "/v1/disks", o)
+func (c *Client) ChooseDisk(ctx context.Context, o ChooseDiskRequest) (DataDisk, error) {
+	return fetchJSON[DataDisk](ctx, c, "POST", "/v1/disks", o)
 }

@@ -15,46 +15,46 @@ import (
 // Error is what a person reads when something did not work. The codes never change.
 type Error struct {
 	Code string `json:"code"`
-	// Sentence says what happened, whether anything is lost, and the one thing to do.
-	Sentence string `json:"sentence"`
+	// Message says what happened, whether anything is lost, and the one thing to do.
+	Message string `json:"sentence"`
 }
 
 // Error returns the sentence.
-func (e *Error) Error() string { return e.Sentence }
+func (e *Error) Error() string { return e.Message }
 
 // Codes of this package; those of package circle stand beside them.
 const (
-	CodeBadRequest = "bad-request"
-	CodeNoBox      = "no-running-box"
-	CodeFiles      = "files"
-	CodeBroken     = "broken-off"
-	CodeInside     = "inside"
+	CodeBadRequest    = "bad-request"
+	CodeBoxNotRunning = "no-running-box"
+	CodeFileError     = "files"
+	CodeInterrupted   = "broken-off"
+	CodeInternal      = "inside"
 )
 
-// explain puts an error into words, with the HTTP status.
-func explain(err error) (*Error, int) {
+// toAPIError puts an error into words, with the HTTP status.
+func toAPIError(err error) (*Error, int) {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e, http.StatusBadRequest
 	}
-	if errors.Is(err, rejoin.ErrNotWaiting) {
+	if errors.Is(err, rejoin.ErrNoSuchRequest) {
 		err = pair.ErrNotPending
 	}
 	if w, ok := rejoin.Explain(err); ok {
-		return &Error{w.Code, w.Sentence}, http.StatusConflict
+		return &Error{w.Code, w.English}, http.StatusConflict
 	}
 	if w, ok := circle.Explain(err); ok {
-		return &Error{w.Code, w.Sentence}, http.StatusConflict
+		return &Error{w.Code, w.English}, http.StatusConflict
 	}
 	if w, ok := drill.Explain(err); ok {
-		return &Error{w.Code, w.Sentence}, http.StatusConflict
+		return &Error{w.Code, w.English}, http.StatusConflict
 	}
 	if errors.Is(err, context.Canceled) {
-		return &Error{CodeBroken, "The request was broken off. What it asked for may have been done or not: look before you try again."}, http.StatusServiceUnavailable
+		return &Error{CodeInterrupted, "The request was broken off. What it asked for may have been done or not: look before you try again."}, http.StatusServiceUnavailable
 	}
-	t := space.Explain(err)
-	code := CodeFiles
+	t := space.ExplainError(err)
+	code := CodeFileError
 	if t.Status == http.StatusInternalServerError {
-		code = CodeInside
+		code = CodeInternal
 	}
 	return &Error{code, t.String()}, t.Status
 }

@@ -12,181 +12,181 @@ import (
 	"redhen/provision/pair"
 )
 
-func (k Keeper) person() circle.Person {
-	return circle.Person{Login: k.Login, FullName: k.FullName, Password: k.Password}
+func (k KeeperCredentials) toPerson() circle.UserDetails {
+	return circle.UserDetails{Login: k.Login, FullName: k.FullName, Password: k.Password}
 }
 
-func (s *server) found(r *http.Request) (any, error) {
-	var f Found
-	if err := decode(r, &f); err != nil {
+func (s *server) handleCreateCircle(r *http.Request) (any, error) {
+	var f CreateCircleRequest
+	if err := decodeRequest(r, &f); err != nil {
 		return nil, err
 	}
-	err := s.Circle.Found(r.Context(), f.Circle, circle.Place{House: f.House, Box: f.Box}, f.Keeper.person())
+	err := s.Circle.Create(r.Context(), f.Circle, circle.BoxLocation{House: f.House, Box: f.Box}, f.Keeper.toPerson())
 	return nil, err
 }
 
-// join streams its steps, a line each, until the box is in the circle or was refused.
-func (s *server) join(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
-	var j Join
-	if err := decode(r, &j); err != nil {
-		s.answer(w, nil, err)
+// handleJoin streams its steps, a line each, until the box is in the circle or was refused.
+func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
+	var j JoinRequest
+	if err := decodeRequest(r, &j); err != nil {
+		s.writeResponse(w, nil, err)
 		return
 	}
-	tell := telling[Step](w)
-	err := s.Circle.Join(r.Context(), j.Ticket, circle.Place{House: j.House, Box: j.Box, SameHouse: j.SameHouse}, j.Keeper.person(),
-		func(p pair.Progress) { tell(stepOf(p)) })
+	send := startProgressStream[JoinProgress](w)
+	err := s.Circle.Join(r.Context(), j.Ticket, circle.BoxLocation{House: j.House, Box: j.Box, ExistingHouse: j.SameHouse}, j.Keeper.toPerson(),
+		func(p pair.JoinProgress) { send(newJoinProgress(p)) })
 	if err != nil {
-		tell(Step{Error: s.trouble("join", err)})
+		send(JoinProgress{Error: s.streamError("join", err)})
 		return
 	}
-	tell(Step{Done: true})
+	send(JoinProgress{Done: true})
 }
 
-func stepOf(p pair.Progress) Step {
-	step := Step{Stage: StageConnecting, Circle: p.CircleName, Inviter: p.Inviter, Words: wordsOf(p.Words)}
+func newJoinProgress(p pair.JoinProgress) JoinProgress {
+	step := JoinProgress{Stage: StageConnecting, Circle: p.CircleName, Inviter: p.InviterName, VerificationWords: toVerificationWords(p.VerificationWords)}
 	switch p.Stage {
-	case pair.Waiting:
-		step.Stage, step.Keepers, step.Known = StageWaiting, p.Guide.Keepers, p.Guide.Known != nil
-		for _, h := range p.Guide.Houses {
+	case pair.StageWaiting:
+		step.Stage, step.Keepers, step.KeeperHasAccount = StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.Account != nil
+		for _, h := range p.CircleInfo.Houses {
 			step.Houses = append(step.Houses, h.Name)
 		}
-	case pair.Admitted:
+	case pair.StageAdmitted:
 		step.Stage = StageAdmitted
 	}
 	if p.Err != nil {
-		step.Trouble = p.Err.Error()
+		step.LastConnectError = p.Err.Error()
 	}
 	return step
 }
 
-func wordsOf(words []pair.Word) (list []Word) {
+func toVerificationWords(words []pair.VerificationWord) (list []VerificationWord) {
 	for _, w := range words {
-		list = append(list, Word{w.Picture, w.Text})
+		list = append(list, VerificationWord{w.Emoji, w.Text})
 	}
 	return list
 }
 
-func (s *server) inviteBox(r *http.Request) (any, error) {
-	var ask BoxInvite
-	if err := decode(r, &ask); err != nil {
+func (s *server) handleInviteBox(r *http.Request) (any, error) {
+	var req InviteBoxRequest
+	if err := decodeRequest(r, &req); err != nil {
 		return nil, err
 	}
-	life := time.Duration(ask.Seconds) * time.Second
-	if ask.Seconds < 0 || ask.Seconds > int64(pair.GiftTTL/time.Second) {
+	ttl := time.Duration(req.LifetimeSeconds) * time.Second
+	if req.LifetimeSeconds < 0 || req.LifetimeSeconds > int64(pair.GiftTicketTTL/time.Second) {
 		return nil, &Error{CodeBadRequest, "An invite lives 30 days at most. Nothing was changed. Choose a shorter time."}
 	}
-	if life == 0 {
-		life = pair.ScreenTTL
+	if ttl == 0 {
+		ttl = pair.ScreenTicketTTL
 	}
-	t, err := s.Circle.Invite(pair.Terms{TTL: life, Waived: ask.Waived})
+	t, err := s.Circle.IssueTicket(pair.TicketOptions{TTL: ttl, AutoApprove: req.AutoApprove})
 	if err != nil {
 		return nil, err
 	}
-	return Ticket{t.ID(), t.Text(), t.Link(), time.Now().Add(life), s.image()}, nil
+	return Ticket{t.ID(), t.Text(), t.Link(), time.Now().Add(ttl), s.versionHint()}, nil
 }
 
-func (s *server) image() string {
-	if s.Image == nil {
+func (s *server) versionHint() string {
+	if s.VersionHint == nil {
 		return ""
 	}
-	return s.Image(i18n.English())
+	return s.VersionHint(i18n.English())
 }
 
-func (s *server) inviteAccount(r *http.Request) (any, error) {
-	var ask PersonInvite
-	if err := decode(r, &ask); err != nil {
+func (s *server) handleInviteAccount(r *http.Request) (any, error) {
+	var req InviteUserRequest
+	if err := decodeRequest(r, &req); err != nil {
 		return nil, err
 	}
-	by, err := s.keeper()
+	by, err := s.keeperAccountID()
 	if err != nil {
 		return nil, err
 	}
-	inv, err := s.Circle.InviteAccount(r.Context(), by, ask.Login, ask.FullName)
-	return Invitation{inv.Code, inv.Expires}, err
+	inv, err := s.Circle.InviteAccount(r.Context(), by, req.Login, req.FullName)
+	return UserInvitation{inv.Code, inv.Expires}, err
 }
 
-// keeper is the account that keeps this box: what is done through the socket counts as done by it.
-func (s *server) keeper() (ident.AccountID, error) {
+// keeperAccountID is the account that keeps this box: what is done through the socket counts as done by it.
+func (s *server) keeperAccountID() (ident.AccountID, error) {
 	roster := s.Circle.Roster()
 	if roster == nil {
 		return "", circle.ErrNoCircle
 	}
-	me, _ := roster.Box(s.Box().ID)
+	me, _ := roster.Box(s.BoxInfo().ID)
 	return me.Keeper, nil
 }
 
-func (s *server) invites(*http.Request) (any, error) {
-	list := Invites{Waiting: []Waiting{}, Tickets: []Issued{}, Outdated: status.Outdated(i18n.English(), s.Circle.Desk().Tickets())}
-	for _, p := range s.Circle.Desk().Pending() {
-		list.Waiting = append(list.Waiting, Waiting{
+func (s *server) handleListInvites(*http.Request) (any, error) {
+	list := InviteList{PendingBoxes: []PendingBox{}, Tickets: []IssuedTicket{}, OutdatedBoxes: status.OutdatedJoinerFaults(i18n.English(), s.Circle.Inviter().Tickets())}
+	for _, p := range s.Circle.Inviter().PendingJoins() {
+		list.PendingBoxes = append(list.PendingBoxes, PendingBox{
 			Box: p.Application.BoxName, ID: p.Box, House: p.Application.HouseName, Keeper: p.Application.KeeperName,
-			Ticket: p.Ticket, Gift: p.Application.Gift, Words: wordsOf(p.Words), Since: p.Since, Known: p.Known, SameHouse: p.SameHouse,
+			Ticket: p.TicketID, IsGift: p.Application.Gift, VerificationWords: toVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.ExistingKeeper, SameHouse: p.ExistingHouse,
 		})
 	}
-	for _, r := range s.Home.Returns() {
-		list.Waiting = append(list.Waiting, Waiting{Box: r.Name, ID: r.Box, House: r.House, Since: r.Since, Words: []Word{}, Back: true, TooOld: r.TooOld})
+	for _, r := range s.Rejoin.PendingRequests() {
+		list.PendingBoxes = append(list.PendingBoxes, PendingBox{Box: r.Name, ID: r.Box, House: r.House, WaitingSince: r.Since, VerificationWords: []VerificationWord{}, IsRejoining: true, NeedsUpdate: r.TooOld})
 	}
-	for _, t := range s.Circle.Desk().Tickets() {
-		list.Tickets = append(list.Tickets, Issued{t.ID, stateWord(t), t.Made, t.Expires, t.Waived, t.Wrong, t.Gift})
+	for _, t := range s.Circle.Inviter().Tickets() {
+		list.Tickets = append(list.Tickets, IssuedTicket{t.ID, ticketStateName(t), t.IssuedAt, t.ExpiresAt, t.AutoApprove, t.WrongProofs, t.GiftRecipient})
 	}
 	return list, nil
 }
 
-func stateWord(t pair.Issued) string {
+func ticketStateName(t pair.IssuedTicket) string {
 	switch t.State {
-	case pair.UsedUp:
+	case pair.TicketUsed:
 		return "used"
-	case pair.TakenBack:
+	case pair.TicketRevoked:
 		return "revoked"
-	case pair.TriedTooOften:
+	case pair.TicketLocked:
 		return "burnt"
 	}
-	if !time.Now().Before(t.Expires) {
+	if !time.Now().Before(t.ExpiresAt) {
 		return "expired"
 	}
 	return "open"
 }
 
-func (s *server) revoke(r *http.Request) (any, error) {
-	return nil, s.Circle.Desk().Revoke(r.PathValue("ticket"))
+func (s *server) handleRevokeTicket(r *http.Request) (any, error) {
+	return nil, s.Circle.Inviter().Revoke(r.PathValue("ticket"))
 }
 
-func (s *server) approve(r *http.Request) (any, error) {
-	id, back, err := s.waiting(r.PathValue("box"))
+func (s *server) handleApproveBox(r *http.Request) (any, error) {
+	id, rejoining, err := s.findPendingBox(r.PathValue("box"))
 	switch {
 	case err != nil:
 		return nil, err
-	case back:
-		return nil, s.Home.LetIn(r.Context(), id)
+	case rejoining:
+		return nil, s.Rejoin.Approve(r.Context(), id)
 	}
-	return nil, s.Circle.Desk().Approve(r.Context(), id)
+	return nil, s.Circle.Inviter().Approve(r.Context(), id)
 }
 
-func (s *server) reject(r *http.Request) (any, error) {
-	id, back, err := s.waiting(r.PathValue("box"))
+func (s *server) handleRejectBox(r *http.Request) (any, error) {
+	id, rejoining, err := s.findPendingBox(r.PathValue("box"))
 	switch {
 	case err != nil:
 		return nil, err
-	case back:
-		return nil, s.Home.Refuse(id)
+	case rejoining:
+		return nil, s.Rejoin.Reject(id)
 	}
-	return nil, s.Circle.Desk().Reject(id)
+	return nil, s.Circle.Inviter().Reject(id)
 }
 
-// waiting finds the one waiting box of a name or an ID; back says that it was a member.
-func (s *server) waiting(name string) (found ident.BoxID, back bool, err error) {
-	type waiter struct {
-		box  ident.BoxID
-		name string
-		back bool
+// findPendingBox finds the one waiting box of a name or an ID; back says that it was a member.
+func (s *server) findPendingBox(name string) (found ident.BoxID, rejoining bool, err error) {
+	type candidate struct {
+		box       ident.BoxID
+		name      string
+		rejoining bool
 	}
-	var all []waiter
-	for _, p := range s.Circle.Desk().Pending() {
-		all = append(all, waiter{p.Box, p.Application.BoxName, false})
+	var all []candidate
+	for _, p := range s.Circle.Inviter().PendingJoins() {
+		all = append(all, candidate{p.Box, p.Application.BoxName, false})
 	}
-	for _, r := range s.Home.Returns() {
-		all = append(all, waiter{r.Box, r.Name, true})
+	for _, r := range s.Rejoin.PendingRequests() {
+		all = append(all, candidate{r.Box, r.Name, true})
 	}
 	for _, p := range all {
 		if name != string(p.box) && name != p.box.Short() && name != p.name {
@@ -195,22 +195,22 @@ func (s *server) waiting(name string) (found ident.BoxID, back bool, err error) 
 		if found != "" {
 			return "", false, &Error{CodeBadRequest, fmt.Sprintf("Two boxes that call themselves %q are waiting. Nobody was let in. Name the right one by its ID.", name)}
 		}
-		found, back = p.box, p.back
+		found, rejoining = p.box, p.rejoining
 	}
 	if found == "" {
 		return "", false, pair.ErrNotPending
 	}
-	return found, back, nil
+	return found, rejoining, nil
 }
 
-func (s *server) keep(r *http.Request) (any, error) {
-	var k Keep
-	if err := decode(r, &k); err != nil {
+func (s *server) handleChooseSide(r *http.Request) (any, error) {
+	var k ChooseSideRequest
+	if err := decodeRequest(r, &k); err != nil {
 		return nil, err
 	}
 	key, err := s.Circle.KeeperKey(r.Context(), k.Keeper, k.Password)
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.Home.Keep(k.House, key)
+	return nil, s.Rejoin.ChooseSide(k.House, key)
 }

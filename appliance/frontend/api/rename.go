@@ -5,18 +5,18 @@ import (
 	"net/http"
 )
 
-// Names are those of this box and of the house where it stands; an empty one stays as it is.
-type Names struct {
+// RenameRequest are those of this box and of the house where it stands; an empty one stays as it is.
+type RenameRequest struct {
 	House string `json:"house,omitempty"`
 	Box   string `json:"box,omitempty"`
 }
 
-func (s *server) rename(r *http.Request) (any, error) {
-	var to Names
-	if err := decode(r, &to); err != nil {
+func (s *server) handleRename(r *http.Request) (any, error) {
+	var to RenameRequest
+	if err := decodeRequest(r, &to); err != nil {
 		return nil, err
 	}
-	by, err := s.keeper()
+	by, err := s.keeperAccountID()
 	if err != nil {
 		return nil, err
 	}
@@ -24,6 +24,6 @@ func (s *server) rename(r *http.Request) (any, error) {
 }
 
 // Rename gives the box, and the house where it stands, other names.
-func (c *Client) Rename(ctx context.Context, to Names) error {
-	return c.ask(ctx, "PUT", "/v1/names", to, nil)
+func (c *Client) Rename(ctx context.Context, to RenameRequest) error {
+	return c.call(ctx, "PUT", "/v1/names", to, nil)
 }

@@ -25,140 +25,140 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// maxBody bounds the body of a request, in bytes.
-const maxBody = 64 << 10
+// maxBodyBytes bounds the body of a request, in bytes.
+const maxBodyBytes = 64 << 10
 
-// Status tells how the circle is; *status.Watch does.
-type Status interface {
+// StatusSource tells how the circle is; *status.Monitor does.
+type StatusSource interface {
 	status.Reporter
-	Diary(in *i18n.Words, limit int) ([]status.Line, error)
+	EventLog(in *i18n.Translator, limit int) ([]status.EventLine, error)
 }
 
-var _ Status = (*status.Watch)(nil)
+var _ StatusSource = (*status.Monitor)(nil)
 
-// Spaces gives all spaces, whoever owns them.
-type Spaces interface {
-	// All returns the spaces by their names.
-	All() ([]circlestate.Space, error)
-	// OwnersView returns the view of a space that its owner has, space.ErrNotFound when there is none of the name.
-	OwnersView(name string) (*space.FS, error)
+// SpaceProvider gives all spaces, whoever owns them.
+type SpaceProvider interface {
+	// AllSpaces returns the spaces by their names.
+	AllSpaces() ([]circlestate.Space, error)
+	// OwnerView returns the view of a space that its owner has, space.ErrNotFound when there is none of the name.
+	OwnerView(name string) (*space.FS, error)
 }
 
 // Config is what the interface shows. All fields are needed, but for Bakery, Updates, Disks, Image and Tongues.
 type Config struct {
-	Box      func() Box
-	Circle   *circle.Circle
-	Home     Home
-	Partings *circlesplit.Partings
-	Torch    *handover.Torch // nil: boxes get no other keepers here
-	Status   Status
-	Spaces   Spaces
-	Sites    site.Sites
-	Care     Care
-	Drills   Drills
-	Bakery   Bakery    // nil: the box does not run from a card
-	Updates  Updates   // nil: the same
-	Disks    DataDisks // nil: the same
-	// Image says with an invite which redhen the new box is to have; nil, or empty: any.
-	Image func(*i18n.Words) string
-	// SetStrangers switches the help of strangers on or off.
-	SetStrangers func(on bool) error
-	// Restored records that the data was restored from an old copy.
-	Restored func(context.Context) error
-	Naming   Naming
-	Marriage *circlemerge.Registry // nil: no other circle is joined or taken in
-	Tongues  *langpref.Tongues     // nil: nobody chose a language
-	Logger   *slog.Logger
+	BoxInfo      func() BoxInfo
+	Circle       *circle.Circle
+	Rejoin       RejoinManager
+	Splits       *circlesplit.Manager
+	Handover     *handover.Manager // nil: boxes get no other keepers here
+	Status       StatusSource
+	Spaces       SpaceProvider
+	Sites        site.Sites
+	Maintenance  Maintenance
+	Drills       DrillRunner
+	SDCardWriter SDCardWriter    // nil: the box does not run from a card
+	Updates      UpdateInstaller // nil: the same
+	DataDisks    DataDiskManager // nil: the same
+	// VersionHint says with an invite which redhen the new box is to have; nil, or empty: any.
+	VersionHint func(*i18n.Translator) string
+	// SetPublicDHT switches the help of strangers on or off.
+	SetPublicDHT func(on bool) error
+	// MarkRestored records that the data was restored from an old copy.
+	MarkRestored  func(context.Context) error
+	Domain        DomainManager
+	Merges        *circlemerge.Coordinator // nil: no other circle is joined or taken in
+	LanguagePrefs *langpref.Store          // nil: nobody chose a language
+	Logger        *slog.Logger
 }
 
-// Home is where boxes wait that were given up and are back; *home.Home is one.
-type Home interface {
-	Returns() []rejoin.Return
-	LetIn(ctx context.Context, box ident.BoxID) error
-	Refuse(box ident.BoxID) error
-	Keep(house string, key ident.Key) error
+// RejoinManager is where boxes wait that were given up and are back; *home.Home is one.
+type RejoinManager interface {
+	PendingRequests() []rejoin.Request
+	Approve(ctx context.Context, box ident.BoxID) error
+	Reject(box ident.BoxID) error
+	ChooseSide(house string, key ident.Key) error
 }
 
-var _ Home = (*rejoin.Home)(nil)
+var _ RejoinManager = (*rejoin.Manager)(nil)
 
 type server struct{ Config }
 
-// New returns the interface as a handler.
-func New(cfg Config) http.Handler {
+// NewHandler returns the interface as a handler.
+func NewHandler(cfg Config) http.Handler {
 	s := &server{cfg}
 	mux := http.NewServeMux()
-	handle := func(pattern string, answer func(*http.Request) (any, error)) {
+	handle := func(pattern string, handler func(*http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			r.Body = http.MaxBytesReader(w, r.Body, maxBody)
-			out, err := answer(r)
-			s.answer(w, out, err)
+			r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
+			out, err := handler(r)
+			s.writeResponse(w, out, err)
 		})
 	}
-	handle("GET /v1/box", func(*http.Request) (any, error) { return s.Box(), nil })
-	handle("GET /v1/status", s.report)
-	handle("GET /v1/diary", s.diary)
-	mux.HandleFunc("POST /v1/scrub", s.scrub)
-	handle("GET /v1/unsent", s.unsent)
-	handle("DELETE /v1/unsent", s.giveUpUnsent)
-	mux.HandleFunc("POST /v1/drill", s.drill)
-	handle("GET /v1/drill", s.lastDrill)
-	handle("PUT /v1/drill/consent", s.consent)
-	handle("PUT /v1/strangers", s.setStrangers)
-	s.nameRoutes(handle)
-	s.keeperRoutes(handle)
-	s.marriageRoutes(handle)
-	s.partRoutes(handle)
-	handle("PUT /v1/names", s.rename)
-	handle("GET /v1/room", s.room)
-	handle("PUT /v1/room", s.giveRoom)
-	handle("POST /v1/restored", func(r *http.Request) (any, error) { return nil, s.Restored(r.Context()) })
-	handle("POST /v1/anew", notStuck)
-	handle("POST /v1/found", s.found)
-	mux.HandleFunc("POST /v1/join", s.join)
-	handle("GET /v1/invites", s.invites)
-	handle("POST /v1/invites/box", s.inviteBox)
-	handle("POST /v1/gifts", s.gift)
-	handle("GET /v1/cards", s.cards)
-	handle("GET /v1/disks", s.dataDisks)
-	handle("POST /v1/disks", s.chooseDisk)
-	handle("GET /v1/update", s.update)
-	handle("POST /v1/update", s.orderUpdate)
-	mux.HandleFunc("PUT /v1/update", s.takeUpdate)
-	handle("POST /v1/invites/account", s.inviteAccount)
-	handle("DELETE /v1/invites/{ticket}", s.revoke)
-	handle("POST /v1/waiting/{box}", s.approve)
-	handle("DELETE /v1/waiting/{box}", s.reject)
-	handle("GET /v1/gone", s.brief)
-	handle("POST /v1/gone", s.gone)
-	mux.HandleFunc("POST /v1/retire", s.retire)
-	handle("DELETE /v1/retire", s.stay)
-	handle("GET /v1/takeover", s.takeoverBriefs)
-	handle("POST /v1/takeover", s.takeover)
-	handle("POST /v1/keep", s.keep)
-	handle("GET /v1/accounts", s.accounts)
-	handle("POST /v1/accounts", s.addAccount)
-	handle("DELETE /v1/accounts/{login}", s.removeAccount)
-	handle("PUT /v1/accounts/{login}/password", s.setPassword)
-	handle("GET /v1/accounts/{login}/devices", s.devices)
-	handle("POST /v1/accounts/{login}/devices", s.addDevice)
-	handle("DELETE /v1/accounts/{login}/devices/{id}", s.removeDevice)
-	handle("GET /v1/spaces", s.spaces)
-	handle("GET /v1/spaces/{space}/tree", s.list)
-	mux.HandleFunc("GET /v1/spaces/{space}/file", s.file)
-	s.bringRoutes(mux)
-	s.siteRoutes(mux, handle)
-	mux.Handle("GET /metrics", status.Metrics(cfg.Status))
+	handle("GET /v1/box", func(*http.Request) (any, error) { return s.BoxInfo(), nil })
+	handle("GET /v1/status", s.handleStatus)
+	handle("GET /v1/diary", s.handleEventLog)
+	mux.HandleFunc("POST /v1/scrub", s.handleScrub)
+	handle("GET /v1/unsent", s.handleCorruptJournals)
+	handle("DELETE /v1/unsent", s.handleDiscardCorruptJournals)
+	mux.HandleFunc("POST /v1/drill", s.handleRunDrill)
+	handle("GET /v1/drill", s.handleLastDrill)
+	handle("PUT /v1/drill/consent", s.handleDrillConsent)
+	handle("PUT /v1/strangers", s.handleSetPublicDHT)
+	s.registerDomainRoutes(handle)
+	s.registerHandoverRoutes(handle)
+	s.registerMergeRoutes(handle)
+	s.registerSplitRoutes(handle)
+	handle("PUT /v1/names", s.handleRename)
+	handle("GET /v1/room", s.handleGetQuota)
+	handle("PUT /v1/room", s.handleSetQuota)
+	handle("POST /v1/restored", func(r *http.Request) (any, error) { return nil, s.MarkRestored(r.Context()) })
+	handle("POST /v1/anew", handleResetWhenHealthy)
+	handle("POST /v1/found", s.handleCreateCircle)
+	mux.HandleFunc("POST /v1/join", s.handleJoin)
+	handle("GET /v1/invites", s.handleListInvites)
+	handle("POST /v1/invites/box", s.handleInviteBox)
+	handle("POST /v1/gifts", s.handleCreateGift)
+	handle("GET /v1/cards", s.handleListSDCards)
+	handle("GET /v1/disks", s.handleListDataDisks)
+	handle("POST /v1/disks", s.handleChooseDisk)
+	handle("GET /v1/update", s.handleUpdateStatus)
+	handle("POST /v1/update", s.handleUpdateRequest)
+	mux.HandleFunc("PUT /v1/update", s.handleUploadUpdate)
+	handle("POST /v1/invites/account", s.handleInviteAccount)
+	handle("DELETE /v1/invites/{ticket}", s.handleRevokeTicket)
+	handle("POST /v1/waiting/{box}", s.handleApproveBox)
+	handle("DELETE /v1/waiting/{box}", s.handleRejectBox)
+	handle("GET /v1/gone", s.handleLostBoxPreview)
+	handle("POST /v1/gone", s.handleDeclareLost)
+	mux.HandleFunc("POST /v1/retire", s.handleRetire)
+	handle("DELETE /v1/retire", s.handleCancelRetire)
+	handle("GET /v1/takeover", s.handleTakeoverPreviews)
+	handle("POST /v1/takeover", s.handleTakeover)
+	handle("POST /v1/keep", s.handleChooseSide)
+	handle("GET /v1/accounts", s.handleListAccounts)
+	handle("POST /v1/accounts", s.handleAddAccount)
+	handle("DELETE /v1/accounts/{login}", s.handleRemoveAccount)
+	handle("PUT /v1/accounts/{login}/password", s.handleSetPassword)
+	handle("GET /v1/accounts/{login}/devices", s.handleListAppPasswords)
+	handle("POST /v1/accounts/{login}/devices", s.handleAddAppPassword)
+	handle("DELETE /v1/accounts/{login}/devices/{id}", s.handleRemoveAppPassword)
+	handle("GET /v1/spaces", s.handleListSpaces)
+	handle("GET /v1/spaces/{space}/tree", s.handleListDir)
+	mux.HandleFunc("GET /v1/spaces/{space}/file", s.handleDownloadFile)
+	s.registerImportRoutes(mux)
+	s.registerSiteRoutes(mux, handle)
+	mux.Handle("GET /metrics", status.MetricsHandler(cfg.Status))
 	handle("/", func(*http.Request) (any, error) {
 		return nil, &Error{CodeBadRequest, "This box does not know that request. Nothing was changed. Use a redhen of the same version as the box."}
 	})
 	return mux
 }
 
-// answer writes what came out, or the error in words.
-func (s *server) answer(w http.ResponseWriter, out any, err error) {
+// writeResponse writes what came out, or the error in words.
+func (s *server) writeResponse(w http.ResponseWriter, out any, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	if err != nil {
-		s.fail(w, err)
+		s.writeError(w, err)
 		return
 	}
 	if out == nil {
@@ -166,26 +166,26 @@ func (s *server) answer(w http.ResponseWriter, out any, err error) {
 	}
 	b, err := json.Marshal(out)
 	if err != nil {
-		s.fail(w, err)
+		s.writeError(w, err)
 		return
 	}
 	w.Write(append(b, '\n'))
 }
 
-func (s *server) fail(w http.ResponseWriter, err error) {
-	words, code := explain(err)
-	if words.Code == CodeInside {
+func (s *server) writeError(w http.ResponseWriter, err error) {
+	apiErr, code := toAPIError(err)
+	if apiErr.Code == CodeInternal {
 		s.Logger.Error("local request", "err", err)
 	}
-	if account.RetryAfter(w.Header(), err) {
+	if account.SetRetryAfter(w.Header(), err) {
 		code = http.StatusTooManyRequests
 	}
 	w.WriteHeader(code)
-	json.NewEncoder(w).Encode(words)
+	json.NewEncoder(w).Encode(apiErr)
 }
 
-// decode reads the body of a request.
-func decode(r *http.Request, into any) error {
+// decodeRequest reads the body of a request.
+func decodeRequest(r *http.Request, into any) error {
 	d := json.NewDecoder(r.Body)
 	d.DisallowUnknownFields()
 	err := d.Decode(into)
@@ -201,39 +201,39 @@ func decode(r *http.Request, into any) error {
 	return err
 }
 
-func (s *server) report(r *http.Request) (any, error) {
-	if !s.Circle.Claimed() {
+func (s *server) handleStatus(r *http.Request) (any, error) {
+	if !s.Circle.IsClaimed() {
 		return nil, circle.ErrNoCircle
 	}
 	return s.Status.Report(r.Context())
 }
 
-func (s *server) setStrangers(r *http.Request) (any, error) {
-	var in Switch
-	if err := decode(r, &in); err != nil {
+func (s *server) handleSetPublicDHT(r *http.Request) (any, error) {
+	var in ToggleRequest
+	if err := decodeRequest(r, &in); err != nil {
 		return nil, err
 	}
-	return nil, s.SetStrangers(in.On)
+	return nil, s.SetPublicDHT(in.On)
 }
 
-func (s *server) diary(r *http.Request) (any, error) {
+func (s *server) handleEventLog(r *http.Request) (any, error) {
 	limit, err := strconv.Atoi(r.FormValue("limit"))
-	if err != nil || limit < 1 || limit > circlestate.MaxDiary {
+	if err != nil || limit < 1 || limit > circlestate.MaxEvents {
 		limit = 100
 	}
-	lines, err := s.Status.Diary(i18n.In(r.Context()), limit)
+	lines, err := s.Status.EventLog(i18n.FromContext(r.Context()), limit)
 	if lines == nil {
-		lines = []status.Line{}
+		lines = []status.EventLine{}
 	}
 	return lines, err
 }
 
-func (s *server) spaces(*http.Request) (any, error) {
-	all, err := s.Spaces.All()
+func (s *server) handleListSpaces(*http.Request) (any, error) {
+	all, err := s.Spaces.AllSpaces()
 	if err != nil {
 		return nil, err
 	}
-	owners, err := s.logins()
+	owners, err := s.loginNamesByID()
 	list := []Space{}
 	for _, sp := range all {
 		list = append(list, Space{sp.Name, sp.Title, owners[sp.Owner], sp.WantedCopies(), sp.Site != nil})
@@ -241,8 +241,8 @@ func (s *server) spaces(*http.Request) (any, error) {
 	return list, err
 }
 
-func (s *server) list(r *http.Request) (any, error) {
-	fs, err := s.Spaces.OwnersView(r.PathValue("space"))
+func (s *server) handleListDir(r *http.Request) (any, error) {
+	fs, err := s.Spaces.OwnerView(r.PathValue("space"))
 	if err != nil {
 		return nil, err
 	}
@@ -250,19 +250,19 @@ func (s *server) list(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	infos, err := fs.List(reading(r), p)
-	list := []Entry{}
+	infos, err := fs.List(readContext(r), p)
+	list := []FileEntry{}
 	for _, i := range infos {
-		list = append(list, Entry{i.Path, i.Name, i.Dir, i.Size, i.ModTime, i.ETag()})
+		list = append(list, FileEntry{i.Path, i.Name, i.IsDir, i.Size, i.ModTime, i.ETag()})
 	}
 	return list, err
 }
 
-// file sends the newest version of a file. A body that breaks off is shorter than announced.
-func (s *server) file(w http.ResponseWriter, r *http.Request) {
-	f, err := s.open(r)
+// handleDownloadFile sends the newest version of a file. A body that breaks off is shorter than announced.
+func (s *server) handleDownloadFile(w http.ResponseWriter, r *http.Request) {
+	f, err := s.openRequestedFile(r)
 	if err != nil {
-		s.answer(w, nil, err)
+		s.writeResponse(w, nil, err)
 		return
 	}
 	defer f.Close()
@@ -273,8 +273,8 @@ func (s *server) file(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *server) open(r *http.Request) (*space.File, error) {
-	fs, err := s.Spaces.OwnersView(r.PathValue("space"))
+func (s *server) openRequestedFile(r *http.Request) (*space.File, error) {
+	fs, err := s.Spaces.OwnerView(r.PathValue("space"))
 	if err != nil {
 		return nil, err
 	}
@@ -282,7 +282,7 @@ func (s *server) open(r *http.Request) (*space.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := fs.Open(reading(r), p)
+	f, err := fs.Open(readContext(r), p)
 	if err != nil {
 		return nil, err
 	}
@@ -292,10 +292,10 @@ func (s *server) open(r *http.Request) (*space.File, error) {
 	return f, nil
 }
 
-// reading is the context of a read; with haste=1 it waits for no box that is away.
-func reading(r *http.Request) context.Context {
+// readContext is the context of a read; with haste=1 it waits for no box that is away.
+func readContext(r *http.Request) context.Context {
 	if r.FormValue("haste") == "1" {
-		return raftnode.InHaste(r.Context())
+		return raftnode.WithFailFast(r.Context())
 	}
 	return r.Context()
 }

@@ -28,62 +28,62 @@ import (
 type Site struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	// For is who sees it: one of Audiences.
-	For    string   `json:"for"`
-	Makers []string `json:"makers"` // login names
+	// Audience is who sees it: one of Audiences.
+	Audience string   `json:"for"`
+	Makers   []string `json:"makers"` // login names
 	// Path is where it opens, behind the address of any box.
 	Path string `json:"path"`
 }
 
-// Audiences returns the words for who sees a site, in the order of directory.Audience.
-func Audiences() []string { return []string{"makers", "circle", "link", "everybody"} }
+// AudienceNames returns the words for who sees a site, in the order of directory.Audience.
+func AudienceNames() []string { return []string{"makers", "circle", "link", "everybody"} }
 
-// Published is a site after a change of its pages.
-type Published struct {
+// PublishResult is a site after a change of its pages.
+type PublishResult struct {
 	Site
-	// Same says that it had these pages already.
-	Same bool `json:"same,omitempty"`
-	// Kept is the number of houses that have the change.
-	Kept  int   `json:"kept"`
-	Files int   `json:"files"`
-	Bytes int64 `json:"bytes"`
-	// Front says that it has a front page.
-	Front   bool     `json:"front"`
-	Records int      `json:"records,omitempty"` // that came back from an export
-	LeftOut []string `json:"left_out,omitempty"`
+	// Unchanged says that it had these pages already.
+	Unchanged bool `json:"same,omitempty"`
+	// Copies is the number of houses that have the change.
+	Copies    int   `json:"kept"`
+	FileCount int   `json:"files"`
+	Bytes     int64 `json:"bytes"`
+	// HasFrontPage says that it has a front page.
+	HasFrontPage    bool     `json:"front"`
+	RestoredRecords int      `json:"records,omitempty"` // that came back from an export
+	SkippedFiles    []string `json:"left_out,omitempty"`
 }
 
-// Showing says who shall see a site: one of Audiences.
-type Showing struct {
-	For string `json:"for"`
+// SetAudienceRequest says who shall see a site: one of Audiences.
+type SetAudienceRequest struct {
+	Audience string `json:"for"`
 }
 
-func (s *server) siteRoutes(mux *http.ServeMux, handle func(string, func(*http.Request) (any, error))) {
-	handle("GET /v1/sites", s.sites)
+func (s *server) registerSiteRoutes(mux *http.ServeMux, handle func(string, func(*http.Request) (any, error))) {
+	handle("GET /v1/sites", s.handleListSites)
 	mux.HandleFunc("PUT /v1/sites/{site}", func(w http.ResponseWriter, r *http.Request) {
-		out, err := s.publish(r)
-		s.answer(w, out, err)
+		out, err := s.handlePublishSite(r)
+		s.writeResponse(w, out, err)
 	})
-	mux.HandleFunc("GET "+pagesOf("{site}")+"{path...}", s.sitePages())
-	handle("POST /v1/sites/{site}/undo", s.undoSite)
-	handle("PUT /v1/sites/{site}/audience", s.showSite)
+	mux.HandleFunc("GET "+sitePagesPath("{site}")+"{path...}", s.sitePagesHandler())
+	handle("POST /v1/sites/{site}/undo", s.handleUndoSite)
+	handle("PUT /v1/sites/{site}/audience", s.handleSetSiteAudience)
 }
 
-func (s *server) sites(*http.Request) (any, error) {
-	all, err := s.Sites.All()
+func (s *server) handleListSites(*http.Request) (any, error) {
+	all, err := s.Sites.List()
 	list := []Site{}
-	for _, one := range all {
-		if one.Ended.IsZero() {
-			list = append(list, s.siteOf(one))
+	for _, st := range all {
+		if st.DeletedAt.IsZero() {
+			list = append(list, s.toAPISite(st))
 		}
 	}
 	return list, err
 }
 
-func (s *server) siteOf(one site.Site) Site {
-	logins, _ := s.logins() // the site was read from the same records
-	out := Site{Name: one.Name, Title: one.Title, For: Audiences()[min(one.Audience, circlestate.ForEverybody)], Makers: []string{}, Path: access.Path(one.Name)}
-	for _, id := range one.Makers {
+func (s *server) toAPISite(st site.Site) Site {
+	logins, _ := s.loginNamesByID() // the site was read from the same records
+	out := Site{Name: st.Name, Title: st.Title, Audience: AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], Makers: []string{}, Path: access.SitePath(st.Name)}
+	for _, id := range st.Editors {
 		if logins[id] != "" {
 			out.Makers = append(out.Makers, logins[id])
 		}
@@ -91,168 +91,170 @@ func (s *server) siteOf(one site.Site) Site {
 	return out
 }
 
-func noSite(typed string) error {
-	return &Error{"no-site", fmt.Sprintf("The circle has no site %q. Nothing was changed. See which there are with redhen site.", typed)}
+func siteNotFoundError(nameOrTitle string) error {
+	return &Error{"no-site", fmt.Sprintf("The circle has no site %q. Nothing was changed. See which there are with redhen site.", nameOrTitle)}
 }
 
 // findSite returns the site that a request means by its name or title, and who acts: the person "as", else the
 // first maker. Where there is no such site, its ID is zero.
-func (s *server) findSite(r *http.Request) (found site.Site, who ident.AccountID, err error) {
-	typed := r.PathValue("site")
+func (s *server) findSite(r *http.Request) (found site.Site, user ident.AccountID, err error) {
+	nameOrTitle := r.PathValue("site")
 	if as := r.URL.Query().Get("as"); as != "" {
 		acc, err := s.Circle.Account(as)
-		if who = acc.ID; err != nil {
+		if user = acc.ID; err != nil {
 			return found, "", err
 		}
 	}
-	all, err := s.Sites.All()
-	all = slices.DeleteFunc(all, func(one site.Site) bool { return !one.Ended.IsZero() })
-	i := slices.IndexFunc(all, func(one site.Site) bool { return one.Name == typed })
+	all, err := s.Sites.List()
+	all = slices.DeleteFunc(all, func(st site.Site) bool { return !st.DeletedAt.IsZero() })
+	i := slices.IndexFunc(all, func(st site.Site) bool { return st.Name == nameOrTitle })
 	if i < 0 {
-		i = slices.IndexFunc(all, func(one site.Site) bool { return strings.EqualFold(one.Title, typed) && (who == "" || one.MadeBy(who)) })
+		i = slices.IndexFunc(all, func(st site.Site) bool {
+			return strings.EqualFold(st.Title, nameOrTitle) && (user == "" || st.HasEditor(user))
+		})
 	}
 	if i < 0 {
-		return found, who, err
+		return found, user, err
 	}
-	if found, who = all[i], cmp.Or(who, all[i].Makers[0]); !found.MadeBy(who) {
+	if found, user = all[i], cmp.Or(user, all[i].Editors[0]); !found.HasEditor(user) {
 		err = &Error{"no-maker", fmt.Sprintf("Only its makers change the site %s. Nothing was changed. Name one of them with --as, or choose another name for a new site.", found.Name)}
 	}
-	return found, who, err
+	return found, user, err
 }
 
-// existingSite is findSite for one that must be there.
-func (s *server) existingSite(r *http.Request) (site.Site, ident.AccountID, error) {
-	found, who, err := s.findSite(r)
+// findExistingSite is findSite for one that must be there.
+func (s *server) findExistingSite(r *http.Request) (site.Site, ident.AccountID, error) {
+	found, user, err := s.findSite(r)
 	if err == nil && found.ID == 0 {
-		err = noSite(r.PathValue("site"))
+		err = siteNotFoundError(r.PathValue("site"))
 	}
-	return found, who, err
+	return found, user, err
 }
 
-// publish puts the ZIP in the body in the place of a site's pages, and first makes the site if need be.
-func (s *server) publish(r *http.Request) (any, error) {
-	found, who, err := s.findSite(r)
+// handlePublishSite puts the ZIP in the body in the place of a site's pages, and first makes the site if need be.
+func (s *server) handlePublishSite(r *http.Request) (any, error) {
+	found, user, err := s.findSite(r)
 	if err != nil {
 		return nil, err
 	}
 	body := bufio.NewReader(r.Body)
 	if head, _ := body.Peek(2); string(head) != "PK" && found.ID == 0 { // a wrong file makes no empty site
-		return nil, &space.Refusal{Is: catalog.ErrInvalid, Code: "site-no-zip"}
+		return nil, &space.CodedError{Cause: catalog.ErrInvalidWrite, Code: "site-no-zip"}
 	}
 	if found.ID == 0 {
-		if found, err = s.makeSite(r.Context(), who, r.PathValue("site")); err == nil {
-			who = found.Makers[0]
+		if found, err = s.createSite(r.Context(), user, r.PathValue("site")); err == nil {
+			user = found.Editors[0]
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	return s.changeSite(found, who, func(d draft.Draft) (draft.Result, error) {
-		return d.Replace(r.Context(), draft.Zip(space.Expect(body, r.ContentLength)))
+	return s.applySiteChange(found, user, func(d draft.Publisher) (draft.Result, error) {
+		return d.PublishSource(r.Context(), draft.FromZip(space.WithSizeHint(body, r.ContentLength)))
 	})
 }
 
-func (s *server) makeSite(ctx context.Context, who ident.AccountID, title string) (site.Site, error) {
+func (s *server) createSite(ctx context.Context, user ident.AccountID, title string) (site.Site, error) {
 	if _, err := sharedspace.CleanTitle(title); err != nil {
-		return site.Site{}, &Error{CodeBadRequest, fmt.Sprintf("The name of a site has 1 to %d letters. Nothing was changed. Choose another.", sharedspace.MaxTitle)}
+		return site.Site{}, &Error{CodeBadRequest, fmt.Sprintf("The name of a site has 1 to %d letters. Nothing was changed. Choose another.", sharedspace.MaxTitleLength)}
 	}
-	if who == "" {
+	if user == "" {
 		all, err := s.Circle.Accounts()
 		if err != nil || len(all) != 1 {
 			return site.Site{}, cmp.Or[error](err, &Error{CodeBadRequest, "A new site needs a maker. Nothing was changed. Say whose it is with --as LOGIN."})
 		}
-		who = all[0].ID
+		user = all[0].ID
 	}
-	return s.Sites.Make(ctx, who, site.Wish{Title: title})
+	return s.Sites.Create(ctx, user, site.CreateOptions{Title: title})
 }
 
-func (s *server) undoSite(r *http.Request) (any, error) {
-	found, who, err := s.existingSite(r)
+func (s *server) handleUndoSite(r *http.Request) (any, error) {
+	found, user, err := s.findExistingSite(r)
 	if err != nil {
 		return nil, err
 	}
-	return s.changeSite(found, who, func(d draft.Draft) (draft.Result, error) { return d.Undo(r.Context(), "") })
+	return s.applySiteChange(found, user, func(d draft.Publisher) (draft.Result, error) { return d.Undo(r.Context(), "") })
 }
 
-func (s *server) changeSite(found site.Site, who ident.AccountID, change func(draft.Draft) (draft.Result, error)) (any, error) {
-	files, err := s.Sites.View(who, found.Name)
+func (s *server) applySiteChange(found site.Site, user ident.AccountID, change func(draft.Publisher) (draft.Result, error)) (any, error) {
+	files, err := s.Sites.EditorView(user, found.Name)
 	if err != nil {
 		return nil, err
 	}
-	r, err := change(draft.Of(files))
-	return Published{s.siteOf(found), r.Same, r.Kept, r.Files, r.Bytes, r.Front, r.Records, r.LeftOut}, err
+	r, err := change(draft.NewPublisher(files))
+	return PublishResult{s.toAPISite(found), r.Unchanged, r.Copies, r.FileCount, r.Bytes, r.HasIndexPage, r.RestoredRecords, r.SkippedHidden}, err
 }
 
-func (s *server) showSite(r *http.Request) (any, error) {
-	var to Showing
-	if err := decode(r, &to); err != nil {
+func (s *server) handleSetSiteAudience(r *http.Request) (any, error) {
+	var to SetAudienceRequest
+	if err := decodeRequest(r, &to); err != nil {
 		return nil, err
 	}
-	audience := slices.Index(Audiences(), to.For)
+	audience := slices.Index(AudienceNames(), to.Audience)
 	if audience < 0 {
-		return nil, &Error{CodeBadRequest, fmt.Sprintf("A site cannot be for %q. Nothing was changed. Choose one of: %s.", to.For, strings.Join(Audiences(), ", "))}
+		return nil, &Error{CodeBadRequest, fmt.Sprintf("A site cannot be for %q. Nothing was changed. Choose one of: %s.", to.Audience, strings.Join(AudienceNames(), ", "))}
 	}
-	found, who, err := s.existingSite(r)
+	found, user, err := s.findExistingSite(r)
 	if err != nil {
 		return nil, err
 	}
 	found.Audience = circlestate.Audience(audience)
-	return s.siteOf(found), s.Sites.ShowTo(r.Context(), who, found.Name, found.Audience)
+	return s.toAPISite(found), s.Sites.SetAudience(r.Context(), user, found.Name, found.Audience)
 }
 
 // Sites lists those of the circle.
 func (c *Client) Sites(ctx context.Context) ([]Site, error) {
-	return got[[]Site](ctx, c, "GET", "/v1/sites", nil)
+	return fetchJSON[[]Site](ctx, c, "GET", "/v1/sites", nil)
 }
 
-func sitePath(name, what, as string) string {
-	return "/v1/sites/" + url.PathEscape(name) + what + "?as=" + url.QueryEscape(as)
+func siteURLPath(name, suffix, as string) string {
+	return "/v1/sites/" + url.PathEscape(name) + suffix + "?as=" + url.QueryEscape(as)
 }
 
 // PublishZip publishes a ZIP or an .xdc file as the site of a name or title, which is made if there is none.
 // As is the login name of the maker; empty means its first, or the only person of the circle.
-func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader) (out Published, err error) {
-	body := &lent{r: zip}
-	defer body.takeBack()
-	req, err := http.NewRequestWithContext(ctx, "PUT", "http://redhen"+sitePath(name, "", as), body)
+func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader) (out PublishResult, err error) {
+	body := &detachableReader{r: zip}
+	defer body.detach()
+	req, err := http.NewRequestWithContext(ctx, "PUT", "http://redhen"+siteURLPath(name, "", as), body)
 	if err != nil {
 		return out, fmt.Errorf("ask the box: %w", err)
 	}
 	req.Header.Set("Expect", "100-continue") // a refusal is heard before the pages are sent
-	resp, err := c.send(req)
+	resp, err := c.sendRequest(req)
 	if err != nil {
 		return out, err
 	}
 	defer resp.Body.Close()
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBody)).Decode(&out); err != nil {
-		return out, c.noAnswer(ctx, err)
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBodyBytes)).Decode(&out); err != nil {
+		return out, c.connectionError(ctx, err)
 	}
 	return out, nil
 }
 
 // PublishFolder is PublishZip for a folder. What cannot be read there is an *fs.PathError.
-func (c *Client) PublishFolder(ctx context.Context, name, as string, folder fs.FS) (Published, error) {
+func (c *Client) PublishFolder(ctx context.Context, name, as string, folder fs.FS) (PublishResult, error) {
 	r, w := io.Pipe()
 	packed := make(chan error, 1)
 	go func() {
-		err := draft.Pack(w, folder)
+		err := draft.WriteZip(w, folder)
 		w.CloseWithError(err)
 		packed <- err
 	}()
 	out, err := c.PublishZip(ctx, name, as, r)
 	r.Close()
-	if unread, ok := errors.AsType[*fs.PathError](<-packed); ok {
-		return out, unread
+	if pathErr, ok := errors.AsType[*fs.PathError](<-packed); ok {
+		return out, pathErr
 	}
 	return out, err
 }
 
 // UndoSite puts back what a site showed before.
-func (c *Client) UndoSite(ctx context.Context, name, as string) (Published, error) {
-	return got[Published](ctx, c, "POST", sitePath(name, "/undo", as), nil)
+func (c *Client) UndoSite(ctx context.Context, name, as string) (PublishResult, error) {
+	return fetchJSON[PublishResult](ctx, c, "POST", siteURLPath(name, "/undo", as), nil)
 }
 
-// ShowSite says who sees a site: one of Audiences.
-func (c *Client) ShowSite(ctx context.Context, name, as, audience string) (Site, error) {
-	return got[Site](ctx, c, "PUT", sitePath(name, "/audience", as), Showing{audience})
+// SetSiteAudience says who sees a site: one of Audiences.
+func (c *Client) SetSiteAudience(ctx context.Context, name, as, audience string) (Site, error) {
+	return fetchJSON[Site](ctx, c, "PUT", siteURLPath(name, "/audience", as), SetAudienceRequest{audience})
 }

@@ -13,10 +13,10 @@ import (
 )
 
 // SocketName is the socket's name in the state directory.
-const SocketName = statedir.Socket
+const SocketName = statedir.ControlSocket
 
-// maxSocketPath is what the kernel takes as the address of a socket (unix(7)), less the zero at its end.
-const maxSocketPath = 107
+// maxSocketPathLen is what the kernel takes as the address of a socket (unix(7)), less the zero at its end.
+const maxSocketPathLen = 107
 
 // Listen opens the socket of a state directory, for its owner only. The caller holds
 // the directory's lock, so a socket that is there is one that a crash left behind.
@@ -41,8 +41,8 @@ func Listen(dir string) (net.Listener, error) {
 	return l, nil
 }
 
-// dial connects to the socket of a state directory.
-func dial(ctx context.Context, dir string) (net.Conn, error) {
+// dialSocket connects to the socket of a state directory.
+func dialSocket(ctx context.Context, dir string) (net.Conn, error) {
 	path, done, err := socketPath(dir)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func dial(ctx context.Context, dir string) (net.Conn, error) {
 // called: below a long directory that is a path through the open directory.
 func socketPath(dir string) (path string, done func(), err error) {
 	path = filepath.Join(dir, SocketName)
-	if len(path) <= maxSocketPath {
+	if len(path) <= maxSocketPathLen {
 		return path, func() {}, nil
 	}
 	d, err := os.Open(dir)

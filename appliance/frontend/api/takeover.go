@@ -13,74 +13,74 @@ import (
 	"redhen/raftnode"
 )
 
-// Takeover says that houses are lost for good, so many that the circle can decide
+// TakeoverRequest says that houses are lost for good, so many that the circle can decide
 // nothing, in the name of the keeper of this box.
-type Takeover struct {
+type TakeoverRequest struct {
 	Houses   []string `json:"houses"`
 	Keeper   string   `json:"keeper"`
 	Password string   `json:"password"`
 }
 
-// TakeoverBrief is what a person should know of a house before saying that it is lost for good.
-type TakeoverBrief struct {
+// TakeoverPreview is what a person should know of a house before saying that it is lost for good.
+type TakeoverPreview struct {
 	House string `json:"house"`
 	// LastSeen is when a box in reach heard it last; zero: not since the start.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
-	// Elsewhere names what other houses have completely, Doubtful what none in reach has.
-	Elsewhere []string `json:"elsewhere"`
-	Doubtful  []string `json:"doubtful,omitempty"`
-	// Known and Lost say the same in sentences.
-	Known string `json:"known"`
-	Lost  string `json:"lost"`
+	// SafeElsewhere names what other houses have completely, Doubtful what none in reach has.
+	SafeElsewhere []string `json:"elsewhere"`
+	AtRisk        []string `json:"doubtful,omitempty"`
+	// KnownMessage and Lost say the same in sentences.
+	KnownMessage string `json:"known"`
+	LossMessage  string `json:"lost"`
 }
 
-// takeoverBriefs tells what is known of each house that is asked for, and what may be lost with it.
-func (s *server) takeoverBriefs(r *http.Request) (any, error) {
-	if !s.Circle.Claimed() {
+// handleTakeoverPreviews tells what is known of each house that is asked for, and what may be lost with it.
+func (s *server) handleTakeoverPreviews(r *http.Request) (any, error) {
+	if !s.Circle.IsClaimed() {
 		return nil, circle.ErrNoCircle
 	}
 	report, err := s.Status.Report(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	dark := report.Dark(i18n.In(r.Context()))
-	list := []TakeoverBrief{}
+	offline := report.PreviewOfflineHouses(i18n.FromContext(r.Context()))
+	list := []TakeoverPreview{}
 	for _, house := range r.URL.Query()["house"] {
-		i := slices.IndexFunc(dark, func(b status.Brief) bool { return b.House == house })
+		i := slices.IndexFunc(offline, func(b status.RemovalPreview) bool { return b.House == house })
 		if i < 0 {
-			return nil, whyNotDark(report, house)
+			return nil, houseNotOfflineError(report, house)
 		}
-		b := dark[i]
-		list = append(list, TakeoverBrief{b.House, b.LastSeen, b.Elsewhere, b.Doubtful, b.Known, b.Lost})
+		b := offline[i]
+		list = append(list, TakeoverPreview{b.House, b.LastSeen, b.SafeElsewhere, b.AtRisk, b.StatusText, b.DataLoss})
 	}
 	return list, nil
 }
 
-// whyNotDark says why a house cannot be given up.
-func whyNotDark(r status.Report, house string) error {
+// houseNotOfflineError says why a house cannot be given up.
+func houseNotOfflineError(r status.Report, house string) error {
 	switch {
 	case house == r.House:
 		return circle.ErrOwnHouse
 	case slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Name == house }):
-		return raftnode.ErrNotLost
+		return raftnode.ErrBoxStillOnline
 	}
 	return circle.ErrNoHouse
 }
 
-func (s *server) takeover(r *http.Request) (any, error) {
-	var k Takeover
-	if err := decode(r, &k); err != nil {
+func (s *server) handleTakeover(r *http.Request) (any, error) {
+	var k TakeoverRequest
+	if err := decodeRequest(r, &k); err != nil {
 		return nil, err
 	}
 	return nil, s.Circle.TakeOver(r.Context(), k.Houses, k.Keeper, k.Password)
 }
 
-// TakeoverBriefs asks what is known of houses that are not in reach, and what may be lost with them.
-func (c *Client) TakeoverBriefs(ctx context.Context, houses ...string) ([]TakeoverBrief, error) {
-	return got[[]TakeoverBrief](ctx, c, "GET", "/v1/takeover?"+url.Values{"house": houses}.Encode(), nil)
+// PreviewTakeover asks what is known of houses that are not in reach, and what may be lost with them.
+func (c *Client) PreviewTakeover(ctx context.Context, houses ...string) ([]TakeoverPreview, error) {
+	return fetchJSON[[]TakeoverPreview](ctx, c, "GET", "/v1/takeover?"+url.Values{"house": houses}.Encode(), nil)
 }
 
 // TakeOver has the circle go on from this box without houses that are lost.
-func (c *Client) TakeOver(ctx context.Context, k Takeover) error {
-	return c.ask(ctx, "POST", "/v1/takeover", k, nil)
+func (c *Client) TakeOver(ctx context.Context, k TakeoverRequest) error {
+	return c.call(ctx, "POST", "/v1/takeover", k, nil)
 }

@@ -1,4 +1,4 @@
-// Package caldav answers CalDAV (RFC 4791) and CardDAV (RFC 6352) from package organizer, with
+// Package caldav answers NamespaceCalDAV (RFC 4791) and NamespaceCardDAV (RFC 6352) from package organizer, with
 // sync-collection (RFC 6578) and extended MKCOL (RFC 5689). The paths are those of Nextcloud:
 //
 //	/, /principals/, /remote.php/dav/                     lead to the principal
@@ -24,111 +24,111 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// Call is a request of somebody who is known.
-type Call struct {
-	W http.ResponseWriter
-	R *http.Request
+// UserRequest is a request of somebody who is known.
+type UserRequest struct {
+	Writer  http.ResponseWriter
+	Request *http.Request
 	// Login is the name in the person's paths, FullName the one that apps show.
 	Login, FullName string
 	// Files is the person's space.
 	Files *space.FS
-	// Words are those of the person's language.
-	Words *i18n.Words
+	// Translator are those of the person's language.
+	Translator *i18n.Translator
 }
 
-// Door answers for all people at one box.
-type Door struct {
+// Handler answers for all people at one box.
+type Handler struct {
 	organizer *organizer.Organizer
-	zones     ical.Zones
+	timeZones ical.ZoneCache
 }
 
-// New returns the door to an organizer.
-func New(o *organizer.Organizer) *Door { return &Door{organizer: o} }
+// NewHandler returns the door to an organizer.
+func NewHandler(o *organizer.Organizer) *Handler { return &Handler{organizer: o} }
 
 // A request is a call on its way.
-type request struct {
-	*Door
-	Call
-	at   address
-	work *ical.Work // on recurring events
+type requestState struct {
+	*Handler
+	UserRequest
+	target         resourcePath
+	recurrenceWork *ical.ExpansionBudget // on recurring events
 }
 
-func (q *request) ctx() context.Context { return q.R.Context() }
+func (q *requestState) ctx() context.Context { return q.Request.Context() }
 
-// Serve answers a call, or returns an error of package space or a *davxml.Refusal, and has then written nothing.
+// Serve answers a call, or returns an error of package space or a *davxml.StatusError, and has then written nothing.
 // An answer that cannot be ended is broken off by a panic with http.ErrAbortHandler.
-func (d *Door) Serve(c Call) error {
-	at, err := addressOf(c.R.URL.Path, c.Login)
+func (d *Handler) Serve(c UserRequest) error {
+	target, err := parseResourcePath(c.Request.URL.Path, c.Login)
 	if err != nil {
 		return err
 	}
-	q := &request{d, c, at, new(ical.Work)}
-	return q.refusal(q.serve())
+	q := &requestState{d, c, target, new(ical.ExpansionBudget)}
+	return q.mapOrganizerError(q.serve())
 }
 
-func (q *request) serve() error {
-	switch q.R.Method {
+func (q *requestState) serve() error {
+	switch q.Request.Method {
 	case "PROPFIND":
-		return q.propfind()
+		return q.handlePropfind()
 	case "PROPPATCH":
-		return q.proppatch()
+		return q.handleProppatch()
 	case "REPORT":
-		return q.report()
+		return q.handleReport()
 	case "MKCALENDAR", "MKCOL":
-		return q.makeCollection()
+		return q.handleMakeCollection()
 	case http.MethodGet, http.MethodHead:
-		return q.get()
+		return q.handleGet()
 	case http.MethodPut:
-		return q.put()
+		return q.handlePut()
 	case http.MethodDelete:
-		return q.delete()
+		return q.handleDelete()
 	case "MOVE":
-		return q.move()
+		return q.handleMove()
 	}
-	return q.notAllowed()
+	return q.methodNotAllowed()
 }
 
-func (q *request) notAllowed() error {
-	allow := map[level]string{atCollection: ", DELETE", atItem: ", GET, HEAD, PUT, DELETE, MOVE"}[q.at.level]
-	q.W.Header().Set("Allow", "OPTIONS, PROPFIND, PROPPATCH, REPORT"+allow)
-	return refuse(http.StatusMethodNotAllowed, "")
+func (q *requestState) methodNotAllowed() error {
+	allow := map[pathLevel]string{levelCollection: ", DELETE", levelItem: ", GET, HEAD, PUT, DELETE, MOVE"}[q.target.level]
+	q.Writer.Header().Set("Allow", "OPTIONS, PROPFIND, PROPPATCH, REPORT"+allow)
+	return newStatusError(http.StatusMethodNotAllowed, "")
 }
 
-func refuse(status int, condition string) error {
-	return &davxml.Refusal{Status: status, Condition: condition}
+func newStatusError(status int, condition string) error {
+	return &davxml.StatusError{Status: status, Condition: condition}
 }
 
-// refusal gives the errors of package organizer the preconditions that the protocols have for them.
-func (q *request) refusal(err error) error {
-	d := dialectOf(q.at.kind)
-	if e, ok := errors.AsType[*organizer.UIDError](err); ok { // not 403, at which DAVx5 ends the whole sync
-		href := davxml.Href(q.at.collectionHref(q.at.name) + e.Name)
-		return refuse(http.StatusConflict, "<"+d.prefix+"no-uid-conflict>"+href+"</"+d.prefix+"no-uid-conflict>")
+// mapOrganizerError gives the errors of package organizer the preconditions that the protocols have for them.
+func (q *requestState) mapOrganizerError(err error) error {
+	d := protocolNamesFor(q.target.kind)
+	if e, ok := errors.AsType[*organizer.UIDConflictError](err); ok { // not 403, at which DAVx5 ends the whole sync
+		href := davxml.HrefElement(q.target.collectionHref(q.target.collectionName) + e.Name)
+		return newStatusError(http.StatusConflict, "<"+d.xmlPrefix+"no-uid-conflict>"+href+"</"+d.xmlPrefix+"no-uid-conflict>")
 	}
-	switch cause, _ := errors.AsType[organizer.Cause](err); {
-	case errors.Is(err, organizer.ErrForgotten):
-		return refuse(http.StatusForbidden, "<d:valid-sync-token/>")
-	case cause == organizer.TooLarge:
-		return &davxml.Refusal{Status: http.StatusRequestEntityTooLarge, Condition: "<" + d.prefix + "max-resource-size/>", Err: cause}
-	case cause == organizer.NotOne && q.at.kind == organizer.Calendar:
-		return refuse(http.StatusForbidden, "<cal:valid-calendar-object-resource/>")
+	switch cause, _ := errors.AsType[organizer.RejectReason](err); {
+	case errors.Is(err, organizer.ErrUnknownSyncToken):
+		return newStatusError(http.StatusForbidden, "<d:valid-sync-token/>")
+	case cause == organizer.ReasonTooLarge:
+		return &davxml.StatusError{Status: http.StatusRequestEntityTooLarge, Condition: "<" + d.xmlPrefix + "max-resource-size/>", Err: cause}
+	case cause == organizer.ReasonNotSingleItem && q.target.kind == organizer.KindCalendar:
+		return newStatusError(http.StatusForbidden, "<cal:valid-calendar-object-resource/>")
 	case cause != "":
-		return refuse(http.StatusForbidden, "<"+d.prefix+"valid-"+d.data+"/>")
+		return newStatusError(http.StatusForbidden, "<"+d.xmlPrefix+"valid-"+d.dataProp+"/>")
 	}
 	return err
 }
 
-// kept says in how many houses a write is, and where, if not at the place that was meant.
-func (q *request) kept(a space.Answer) {
-	q.W.Header().Set("Redhen-Kept", strconv.Itoa(a.Kept))
-	if a.Beside {
-		q.W.Header().Set("Redhen-Beside", (&url.URL{Path: a.Info.Path}).EscapedPath())
+// setWriteHeaders says in how many houses a write is, and where, if not at the place that was meant.
+func (q *requestState) setWriteHeaders(a space.WriteResult) {
+	q.Writer.Header().Set("Redhen-Kept", strconv.Itoa(a.Copies))
+	if a.IsConflictCopy {
+		q.Writer.Header().Set("Redhen-Beside", (&url.URL{Path: a.Info.Path}).EscapedPath())
 	}
 }
 
-// done answers a write: 201 when it made something, else 204.
-func (q *request) done(a space.Answer, created bool) error {
-	q.kept(a)
-	q.W.WriteHeader(map[bool]int{true: http.StatusCreated, false: http.StatusNoContent}[created])
+// respondToWrite answers a write: 201 when it made something, else 204.
+func (q *requestState) respondToWrite(a space.WriteResult, created bool) error {
+	q.setWriteHeaders(a)
+	q.Writer.WriteHeader(map[bool]int{true: http.StatusCreated, false: http.StatusNoContent}[created])
 	return nil
 }

@@ -22,60 +22,60 @@ import (
 )
 
 const (
-	principal = "/remote.php/dav/principals/users/robin/"
-	calendars = "/remote.php/dav/calendars/robin/"
-	books     = "/remote.php/dav/addressbooks/users/robin/"
-	personal  = calendars + "Personal/"
-	friends   = books + "Personal/"
+	principalPath       = "/remote.php/dav/principals/users/robin/"
+	calendarHome        = "/remote.php/dav/calendars/robin/"
+	addressBookHome     = "/remote.php/dav/addressbooks/users/robin/"
+	personalCalendar    = calendarHome + "Personal/"
+	personalAddressBook = addressBookHome + "Personal/"
 )
 
 // An app is a program of Robin's at the door of a box.
-type app struct {
-	t     testing.TB
-	door  *caldav.Door
-	store *spacetest.Store
-	files *space.FS
-	words *i18n.Words
+type testClient struct {
+	t          testing.TB
+	handler    *caldav.Handler
+	store      *spacetest.Store
+	files      *space.FS
+	translator *i18n.Translator
 }
 
-func newApp(t testing.TB) *app {
+func newTestClient(t testing.TB) *testClient {
 	store := spacetest.New(t)
-	return &app{t, caldav.New(organizer.New()), store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now}), i18n.English()}
+	return &testClient{t, caldav.NewHandler(organizer.New()), store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now}), i18n.English()}
 }
 
 // A reply is an answer of the door; a refusal has its precondition as its body.
-type reply struct {
+type testResponse struct {
 	*httptest.ResponseRecorder
 	t testing.TB
 }
 
-// ask sends a request; headers are names and values by turns.
-func (a *app) ask(method, target, body string, headers ...string) reply {
+// send sends a request; headers are names and values by turns.
+func (a *testClient) send(method, target, body string, headers ...string) testResponse {
 	r := httptest.NewRequestWithContext(a.t.Context(), method, (&url.URL{Path: target}).EscapedPath(), strings.NewReader(body))
 	for pair := range slices.Chunk(headers, 2) {
 		r.Header.Set(pair[0], pair[1])
 	}
 	w := httptest.NewRecorder()
-	err := a.door.Serve(caldav.Call{W: w, R: r, Login: "robin", FullName: "Robin <Test>", Files: a.files, Words: a.words})
+	err := a.handler.Serve(caldav.UserRequest{Writer: w, Request: r, Login: "robin", FullName: "Robin <Test>", Files: a.files, Translator: a.translator})
 	if err != nil && w.Body.Len() > 0 {
 		a.t.Errorf("%s %s: %v behind an answer", method, target, err)
 	}
-	if refusal, ok := errors.AsType[*davxml.Refusal](err); ok {
+	if refusal, ok := errors.AsType[*davxml.StatusError](err); ok {
 		w.Code = refusal.Status
 		w.Body.WriteString(refusal.Condition)
 	} else if err != nil {
-		w.Code = space.Explain(err).Status
+		w.Code = space.ExplainError(err).Status
 	}
-	return reply{w, a.t}
+	return testResponse{w, a.t}
 }
 
-// is insists on a status, and on pieces of the body.
-func (r reply) is(code int, pieces ...string) reply {
+// expect insists on a status, and on pieces of the body.
+func (r testResponse) expect(code int, substrings ...string) testResponse {
 	r.t.Helper()
 	if r.Code != code {
 		r.t.Fatalf("got %d, want %d: %.2000s", r.Code, code, r.Body)
 	}
-	for _, p := range pieces {
+	for _, p := range substrings {
 		if !strings.Contains(r.Body.String(), p) {
 			r.t.Errorf("no %s in %.3000s", p, r.Body)
 		}
@@ -83,53 +83,53 @@ func (r reply) is(code int, pieces ...string) reply {
 	return r
 }
 
-func (r reply) etag() string { return r.Header().Get("ETag") }
+func (r testResponse) etag() string { return r.Header().Get("ETag") }
 
-func (r reply) document() *davxml.Element {
+func (r testResponse) parseMultistatus() *davxml.Element {
 	r.t.Helper()
-	e, err := davxml.Read(httptest.NewRequest("REPORT", "/", strings.NewReader(r.is(http.StatusMultiStatus).Body.String())))
-	if err != nil || !e.Is(davxml.DAV, "multistatus") {
+	e, err := davxml.ReadBody(httptest.NewRequest("REPORT", "/", strings.NewReader(r.expect(http.StatusMultiStatus).Body.String())))
+	if err != nil || !e.Is(davxml.NamespaceDAV, "multistatus") {
 		r.t.Fatalf("%v: %s", err, r.Body)
 	}
 	return e
 }
 
-func hrefOf(response *davxml.Element) string {
-	href, _ := url.PathUnescape(response.Child(davxml.DAV, "href").Text())
+func responseHref(response *davxml.Element) string {
+	href, _ := url.PathUnescape(response.Child(davxml.NamespaceDAV, "href").Text())
 	return href
 }
 
-// names returns the last names of the responses, each with its status if it has one of its own.
-func (r reply) names() string {
+// responseNames returns the last names of the responses, each with its status if it has one of its own.
+func (r testResponse) responseNames() string {
 	r.t.Helper()
 	var all []string
-	for _, e := range r.document().All(davxml.DAV, "response") {
-		all = append(all, path.Base(hrefOf(e)))
-		if status := strings.Fields(e.Child(davxml.DAV, "status").Text()); len(status) > 1 {
+	for _, e := range r.parseMultistatus().ChildrenNamed(davxml.NamespaceDAV, "response") {
+		all = append(all, path.Base(responseHref(e)))
+		if status := strings.Fields(e.Child(davxml.NamespaceDAV, "status").Text()); len(status) > 1 {
 			all[len(all)-1] += "=" + status[1]
 		}
 	}
 	return strings.Join(all, " ")
 }
 
-// prop returns a property that was found: its text, or else what it has in it, with spaces between.
-func (r reply) prop(href, local string) string {
+// propValue returns a property that was found: its text, or else what it has in it, with spaces between.
+func (r testResponse) propValue(href, local string) string {
 	r.t.Helper()
-	for _, e := range r.document().All(davxml.DAV, "response") {
-		found := e.Child(davxml.DAV, "propstat")
-		for _, p := range found.Child(davxml.DAV, "prop").Elements() {
-			if hrefOf(e) == href && p.Name.Local == local && strings.Contains(found.Child(davxml.DAV, "status").Text(), "200") {
-				return inside(p)
+	for _, e := range r.parseMultistatus().ChildrenNamed(davxml.NamespaceDAV, "response") {
+		found := e.Child(davxml.NamespaceDAV, "propstat")
+		for _, p := range found.Child(davxml.NamespaceDAV, "prop").ValidChildren() {
+			if responseHref(e) == href && p.Name.Local == local && strings.Contains(found.Child(davxml.NamespaceDAV, "status").Text(), "200") {
+				return flattenElement(p)
 			}
 		}
 	}
 	return "(none)"
 }
 
-func inside(e *davxml.Element) string {
+func flattenElement(e *davxml.Element) string {
 	all := []string{e.Text()}
 	for _, c := range e.Children {
-		if more := inside(c) + c.Attr("name") + c.Attr("version"); more != "" {
+		if more := flattenElement(c) + c.Attr("name") + c.Attr("version"); more != "" {
 			all = append(all, more)
 		} else {
 			all = append(all, c.Name.Local)
@@ -138,63 +138,65 @@ func inside(e *davxml.Element) string {
 	return strings.TrimSpace(strings.Join(all, " "))
 }
 
-func (r reply) token() string { return r.document().Child(davxml.DAV, "sync-token").Text() }
+func (r testResponse) syncToken() string {
+	return r.parseMultistatus().Child(davxml.NamespaceDAV, "sync-token").Text()
+}
 
-func equal[T any](t testing.TB, got, want T) {
+func assertEqual[T any](t testing.TB, got, want T) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 }
 
-// document returns one in which DAV needs no prefix, and C, R, S and A are CalDAV, CardDAV, and Apple's two.
-func document(top, inner string) string {
-	return `<?xml version="1.0" encoding="UTF-8"?><` + top + ` xmlns="DAV:" xmlns:C="` + davxml.CalDAV + `" xmlns:R="` + davxml.CardDAV +
-		`" xmlns:S="` + davxml.CalServer + `" xmlns:A="` + davxml.AppleICal + `">` + inner + "</" + top + ">"
+// xmlDocument returns one in which DAV needs no prefix, and C, R, S and A are NamespaceCalDAV, NamespaceCardDAV, and Apple's two.
+func xmlDocument(top, inner string) string {
+	return `<?xml version="1.0" encoding="UTF-8"?><` + top + ` xmlns="DAV:" xmlns:C="` + davxml.NamespaceCalDAV + `" xmlns:R="` + davxml.NamespaceCardDAV +
+		`" xmlns:S="` + davxml.NamespaceCalendarServer + `" xmlns:A="` + davxml.NamespaceAppleICal + `">` + inner + "</" + top + ">"
 }
 
-func props(names string) string {
+func propElement(names string) string {
 	return "<prop><" + strings.Join(strings.Fields(names), "/><") + "/></prop>"
 }
 
-func (a *app) propfind(target, depth, names string) reply {
-	return a.ask("PROPFIND", target, document("propfind", props(names)), "Depth", depth)
+func (a *testClient) propfind(target, depth, names string) testResponse {
+	return a.send("PROPFIND", target, xmlDocument("propfind", propElement(names)), "Depth", depth)
 }
 
-func (a *app) proppatch(target, set string) reply {
-	return a.ask("PROPPATCH", target, document("propertyupdate", "<set><prop>"+set+"</prop></set>"))
+func (a *testClient) proppatch(target, set string) testResponse {
+	return a.send("PROPPATCH", target, xmlDocument("propertyupdate", "<set><prop>"+set+"</prop></set>"))
 }
 
-func (a *app) report(target, name, inner string) reply {
-	return a.ask("REPORT", target, document(name, inner), "Depth", "1")
+func (a *testClient) report(target, name, inner string) testResponse {
+	return a.send("REPORT", target, xmlDocument(name, inner), "Depth", "1")
 }
 
-func (a *app) sync(target, token string) reply {
-	return a.report(target, "sync-collection", "<sync-token>"+token+"</sync-token><sync-level>1</sync-level>"+props("getcontenttype getetag"))
+func (a *testClient) syncCollection(target, token string) testResponse {
+	return a.report(target, "sync-collection", "<sync-token>"+token+"</sync-token><sync-level>1</sync-level>"+propElement("getcontenttype getetag"))
 }
 
-func (a *app) multiget(names ...string) reply {
-	return a.report(personal, "C:calendar-multiget", props("getetag C:calendar-data")+"<href>"+personal+strings.Join(names, "</href><href>"+personal)+"</href>")
+func (a *testClient) multiget(names ...string) testResponse {
+	return a.report(personalCalendar, "C:calendar-multiget", propElement("getetag C:calendar-data")+"<href>"+personalCalendar+strings.Join(names, "</href><href>"+personalCalendar)+"</href>")
 }
 
-func (a *app) query(filter string) reply {
-	return a.report(personal, "C:calendar-query", props("getetag")+`<C:filter><C:comp-filter name="VCALENDAR">`+filter+"</C:comp-filter></C:filter>")
+func (a *testClient) calendarQuery(filter string) testResponse {
+	return a.report(personalCalendar, "C:calendar-query", propElement("getetag")+`<C:filter><C:comp-filter name="VCALENDAR">`+filter+"</C:comp-filter></C:filter>")
 }
 
-// add puts a new item, and returns its ETag.
-func (a *app) add(target, file string) string {
+// createItem puts a new item, and returns its ETag.
+func (a *testClient) createItem(target, file string) string {
 	a.t.Helper()
-	return a.ask("PUT", target, file, "If-None-Match", "*").is(http.StatusCreated).etag()
+	return a.send("PUT", target, file, "If-None-Match", "*").expect(http.StatusCreated).etag()
 }
 
-func entry(kind, uid string, lines ...string) string {
+func calendarObject(kind, uid string, lines ...string) string {
 	return strings.Join(slices.Concat([]string{"BEGIN:VCALENDAR", "VERSION:2.0", "BEGIN:" + kind, "UID:" + uid}, lines, []string{"END:" + kind, "END:VCALENDAR", ""}), "\r\n")
 }
 
-func event(uid, title string) string {
-	return entry("VEVENT", uid, "DTSTART:20260325T100000Z", "SUMMARY:"+title)
+func eventObject(uid, title string) string {
+	return calendarObject("VEVENT", uid, "DTSTART:20260325T100000Z", "SUMMARY:"+title)
 }
 
-func card(uid string, lines ...string) string {
+func vCardObject(uid string, lines ...string) string {
 	return "BEGIN:VCARD\r\nVERSION:3.0\r\nUID:" + uid + "\r\n" + strings.Join(lines, "\r\n") + "\r\nEND:VCARD\r\n"
 }

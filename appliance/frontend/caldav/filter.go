@@ -14,125 +14,125 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// maxFilter is the most elements of a filter: each is tried on every line of every item.
-const maxFilter = 100
+// maxFilterElements is the most elements of a filter: each is tried on every line of every item.
+const maxFilterElements = 100
 
 // A filter is that of a query (RFC 4791 §9.7, RFC 6352 §10.5).
-type filter struct {
-	// wants is what can be told without the bytes: all that apps ask for when they sync.
-	wants []want
-	loc   *time.Location
-	// rest is the whole filter if it asks for more than that, else nil.
-	rest *davxml.Element
+type queryFilter struct {
+	// components is what can be told without the bytes: all that apps ask for when they sync.
+	components []componentFilter
+	timeZone   *time.Location
+	// fullFilter is the whole filter if it asks for more than that, else nil.
+	fullFilter *davxml.Element
 }
 
 // A want is a kind of entry, in a span of time if spanned.
-type want struct {
-	component string
-	from, to  time.Time
-	spanned   bool
+type componentFilter struct {
+	component    string
+	from, to     time.Time
+	hasTimeRange bool
 }
 
-func (q *request) filterIn(c organizer.Collection, body *davxml.Element) (f filter, err error) {
-	d := dialectOf(c.Kind)
-	all := body.Child(d.space, "filter")
-	if unmet := unsupported(all, new(maxFilter)); unmet != "" {
-		return f, refuse(http.StatusForbidden, "<"+d.prefix+unmet+"/>")
+func (q *requestState) parseFilter(c organizer.Collection, body *davxml.Element) (f queryFilter, err error) {
+	d := protocolNamesFor(c.Kind)
+	filterElem := body.Child(d.namespace, "filter")
+	if violated := violatedPrecondition(filterElem, new(maxFilterElements)); violated != "" {
+		return f, newStatusError(http.StatusForbidden, "<"+d.xmlPrefix+violated+"/>")
 	}
-	top := all.Child(davxml.CalDAV, "comp-filter")
-	if c.Kind == organizer.Book || top == nil {
-		if all.First() != nil {
-			f.rest = all
+	top := filterElem.Child(davxml.NamespaceCalDAV, "comp-filter")
+	if c.Kind == organizer.KindAddressBook || top == nil {
+		if filterElem.FirstChild() != nil {
+			f.fullFilter = filterElem
 		}
 		return f, nil
 	}
-	if !named(top, "VCALENDAR") {
-		return f, refuse(http.StatusForbidden, "<cal:valid-filter/>")
+	if !hasNameAttr(top, "VCALENDAR") {
+		return f, newStatusError(http.StatusForbidden, "<cal:valid-filter/>")
 	}
 	for _, e := range top.Children {
-		w, whole, err := wantIn(e)
+		w, complete, err := parseComponentFilter(e)
 		if err != nil {
 			return f, err
 		}
 		if w.component != "" {
-			f.wants = append(f.wants, w)
+			f.components = append(f.components, w)
 		}
-		if !whole {
-			f.rest = all
+		if !complete {
+			f.fullFilter = filterElem
 		}
 	}
-	f.loc = q.zoneOf(c, body)
+	f.timeZone = q.queryTimeZone(c, body)
 	return f, nil
 }
 
-// unsupported returns the precondition that a filter does not meet, "" when it can be tried.
-func unsupported(e *davxml.Element, room *int) string {
+// violatedPrecondition returns the precondition that a filter does not meet, "" when it can be tried.
+func violatedPrecondition(e *davxml.Element, remaining *int) string {
 	if e == nil {
 		return ""
 	}
-	if *room--; *room < 0 {
+	if *remaining--; *remaining < 0 {
 		return "supported-filter"
 	}
-	if !slices.Contains(append(collations(), "", "default"), e.Attr("collation")) {
+	if !slices.Contains(append(supportedCollations(), "", "default"), e.Attr("collation")) {
 		return "supported-collation"
 	}
 	for _, inner := range e.Children {
-		if unmet := unsupported(inner, room); unmet != "" {
-			return unmet
+		if violated := violatedPrecondition(inner, remaining); violated != "" {
+			return violated
 		}
 	}
 	return ""
 }
 
-// wantIn returns what a child of the filter for VCALENDAR wants, and whether that is all that it says.
-func wantIn(e *davxml.Element) (w want, whole bool, err error) {
+// parseComponentFilter returns what a child of the filter for VCALENDAR wants, and whether that is all that it says.
+func parseComponentFilter(e *davxml.Element) (w componentFilter, complete bool, err error) {
 	kinds := []string{"VEVENT", "VTODO", "VJOURNAL"}
-	i := slices.IndexFunc(kinds, func(kind string) bool { return named(e, kind) })
-	if i < 0 || !e.Is(davxml.CalDAV, "comp-filter") || e.Child(davxml.CalDAV, "is-not-defined") != nil {
+	i := slices.IndexFunc(kinds, func(kind string) bool { return hasNameAttr(e, kind) })
+	if i < 0 || !e.Is(davxml.NamespaceCalDAV, "comp-filter") || e.Child(davxml.NamespaceCalDAV, "is-not-defined") != nil {
 		return w, false, nil
 	}
-	span := e.Child(davxml.CalDAV, "time-range")
+	span := e.Child(davxml.NamespaceCalDAV, "time-range")
 	from, err1 := time.Parse("20060102T150405Z", cmp.Or(span.Attr("start"), "00010101T000000Z"))
 	to, err2 := time.Parse("20060102T150405Z", cmp.Or(span.Attr("end"), "99991231T000000Z"))
 	if err1 != nil || err2 != nil {
-		return w, false, refuse(http.StatusForbidden, "<cal:valid-filter/>")
+		return w, false, newStatusError(http.StatusForbidden, "<cal:valid-filter/>")
 	}
-	return want{kinds[i], from, to, span != nil}, len(e.Children) == len(e.All(davxml.CalDAV, "time-range")), nil
+	return componentFilter{kinds[i], from, to, span != nil}, len(e.Children) == len(e.ChildrenNamed(davxml.NamespaceCalDAV, "time-range")), nil
 }
 
-// zoneOf returns the zone in which dates begin: that of the query, else that of the calendar, else UTC.
-func (q *request) zoneOf(c organizer.Collection, body *davxml.Element) *time.Location {
-	text := cmp.Or(body.Child(davxml.CalDAV, "timezone").Text(), davxml.Plain(storedProps(c.Props)[cal("calendar-timezone")]))
-	parts, _ := contentline.Read([]byte(text), 10_000)
-	if len(parts) == 0 || len(parts[0].Parts) == 0 {
+// queryTimeZone returns the zone in which dates begin: that of the query, else that of the calendar, else UTC.
+func (q *requestState) queryTimeZone(c organizer.Collection, body *davxml.Element) *time.Location {
+	text := cmp.Or(body.Child(davxml.NamespaceCalDAV, "timezone").Text(), davxml.InnerText(decodeStoredProps(c.Props)[calDAVName("calendar-timezone")]))
+	parts, _ := contentline.Parse([]byte(text), 10_000)
+	if len(parts) == 0 || len(parts[0].Children) == 0 {
 		return time.UTC
 	}
-	return cmp.Or(q.zones.Named(parts[0].Parts[0].Get("TZID").Text()), time.UTC)
+	return cmp.Or(q.timeZones.Lookup(parts[0].Children[0].Get("TZID").Text()), time.UTC)
 }
 
-// passes reports whether the filter lets an item through. In doubt it does.
-func (q *request) passes(c organizer.Collection, it organizer.Item, f filter) (bool, error) {
+// matchesFilter reports whether the filter lets an item through. In doubt it does.
+func (q *requestState) matchesFilter(c organizer.Collection, it organizer.Item, f queryFilter) (bool, error) {
 	if err := q.ctx().Err(); err != nil {
 		return false, err
 	}
-	for _, w := range f.wants {
-		if it.Component() != "" && it.Component() != w.component || w.spanned && !it.Touches(q.work, w.from, w.to, f.loc) {
+	for _, w := range f.components {
+		if it.ComponentName() != "" && it.ComponentName() != w.component || w.hasTimeRange && !it.MayOverlap(q.recurrenceWork, w.from, w.to, f.timeZone) {
 			return false, nil
 		}
 	}
-	if f.rest == nil {
+	if f.fullFilter == nil {
 		return true, nil
 	}
 	_, file, err := q.organizer.Read(q.ctx(), q.Files, c, it.Name)
-	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrOwed) {
-		return errors.Is(err, space.ErrOwed), nil
+	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrContentUnavailable) {
+		return errors.Is(err, space.ErrContentUnavailable), nil
 	}
 	if err != nil {
 		return false, err
 	}
-	parts, err := contentline.Read(file, math.MaxInt)
-	if c.Kind == organizer.Calendar {
-		return matchPart(f.rest, &contentline.Part{Parts: parts}), err
+	parts, err := contentline.Parse(file, math.MaxInt)
+	if c.Kind == organizer.KindCalendar {
+		return matchComponent(f.fullFilter, &contentline.Component{Children: parts}), err
 	}
-	return len(parts) > 0 && matchPart(f.rest, parts[0]), err
+	return len(parts) > 0 && matchComponent(f.fullFilter, parts[0]), err
 }

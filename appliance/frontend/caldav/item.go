@@ -16,9 +16,9 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// tags returns the ETags of a header, with their quotes. A proxy that compresses calls them weak.
-func (q *request) tags(header string) (all []string) {
-	for _, value := range q.R.Header.Values(header) {
+// headerETags returns the ETags of a header, with their quotes. A proxy that compresses calls them weak.
+func (q *requestState) headerETags(header string) (all []string) {
+	for _, value := range q.Request.Header.Values(header) {
 		for tag := range strings.SplitSeq(value, ",") {
 			if tag = strings.TrimPrefix(strings.TrimSpace(tag), "W/"); tag != "" {
 				all = append(all, tag)
@@ -28,73 +28,73 @@ func (q *request) tags(header string) (all []string) {
 	return all
 }
 
-func (q *request) get() error {
-	if q.at.level != atItem {
-		return q.notAllowed()
+func (q *requestState) handleGet() error {
+	if q.target.level != levelItem {
+		return q.methodNotAllowed()
 	}
-	c, err := q.collection()
+	c, err := q.loadCollection()
 	if err != nil {
 		return err
 	}
-	it, file, err := q.organizer.Read(q.ctx(), q.Files, c, q.at.file)
+	it, content, err := q.organizer.Read(q.ctx(), q.Files, c, q.target.itemName)
 	if err != nil {
 		return err
 	}
-	head := q.W.Header()
-	head.Set("ETag", it.ETag())
-	head.Set("Content-Type", q.mediaType(it))
-	head.Set("X-Content-Type-Options", "nosniff")
-	head.Set("Cache-Control", "private, no-cache")
-	http.ServeContent(q.W, q.R, "", time.Time{}, bytes.NewReader(file)) // no date: two changes may be in one second
+	header := q.Writer.Header()
+	header.Set("ETag", it.ETag())
+	header.Set("Content-Type", q.itemContentType(it))
+	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("Cache-Control", "private, no-cache")
+	http.ServeContent(q.Writer, q.Request, "", time.Time{}, bytes.NewReader(content)) // no date: two changes may be in one second
 	return nil
 }
 
-// put goes by the bytes, whatever their Content-Type says.
-func (q *request) put() error {
-	if q.at.level != atItem {
-		return q.notAllowed()
+// handlePut goes by the bytes, whatever their Content-Type says.
+func (q *requestState) handlePut() error {
+	if q.target.level != levelItem {
+		return q.methodNotAllowed()
 	}
-	if q.R.ContentLength > organizer.MaxItem {
-		return organizer.TooLarge
+	if q.Request.ContentLength > organizer.MaxItemBytes {
+		return organizer.ReasonTooLarge
 	}
-	c, err := q.collection()
+	c, err := q.loadCollection()
 	if errors.Is(err, space.ErrNotFound) {
 		return space.ErrNoParent
 	}
 	if err != nil {
 		return err
 	}
-	file, err := budget.ReadText(q.ctx(), q.R.Body, q.R.ContentLength, organizer.MaxItem)
+	content, err := budget.ReadText(q.ctx(), q.Request.Body, q.Request.ContentLength, organizer.MaxItemBytes)
 	switch {
-	case errors.Is(err, budget.ErrTooLarge):
-		return organizer.TooLarge
-	case errors.Is(err, budget.ErrSpent):
+	case errors.Is(err, budget.ErrBodyTooLarge):
+		return organizer.ReasonTooLarge
+	case errors.Is(err, budget.ErrExhausted):
 		return err
 	case err != nil:
-		return fmt.Errorf("%w: %w", space.ErrCut, err)
+		return fmt.Errorf("%w: %w", space.ErrUploadTruncated, err)
 	}
-	a, err := q.organizer.Put(q.ctx(), q.Files, c, q.at.file, file, organizer.Conditions{IfMatch: q.tags("If-Match"), IfNoneMatch: q.tags("If-None-Match")})
+	a, err := q.organizer.Put(q.ctx(), q.Files, c, q.target.itemName, content, organizer.Preconditions{IfMatch: q.headerETags("If-Match"), IfNoneMatch: q.headerETags("If-None-Match")})
 	if err != nil {
 		return err
 	}
-	if !a.Beside { // else the program fetches what stands there
-		q.W.Header().Set("ETag", a.Info.ETag())
+	if !a.IsConflictCopy { // else the program fetches what stands there
+		q.Writer.Header().Set("ETag", a.Info.ETag())
 	}
-	return q.done(a, a.Created)
+	return q.respondToWrite(a, a.Created)
 }
 
-func (q *request) delete() error {
-	if q.at.level < atCollection {
-		return q.notAllowed()
+func (q *requestState) handleDelete() error {
+	if q.target.level < levelCollection {
+		return q.methodNotAllowed()
 	}
-	c, err := q.collection()
+	c, err := q.loadCollection()
 	if err != nil {
 		return err
 	}
-	var a space.Answer
-	switch tags := q.tags("If-Match"); {
-	case q.at.level == atItem:
-		a, err = q.organizer.Remove(q.ctx(), q.Files, c, q.at.file, tags)
+	var a space.WriteResult
+	switch tags := q.headerETags("If-Match"); {
+	case q.target.level == levelItem:
+		a, err = q.organizer.Remove(q.ctx(), q.Files, c, q.target.itemName, tags)
 	case len(tags) > 0 && !slices.Contains(tags, "*"): // a collection has no ETag here
 		err = space.ErrPrecondition
 	default:
@@ -103,47 +103,47 @@ func (q *request) delete() error {
 	if err != nil {
 		return err
 	}
-	return q.done(a, false)
+	return q.respondToWrite(a, false)
 }
 
-// move is how Apple's programs put an event into another calendar.
-func (q *request) move() error {
-	if q.at.level != atItem {
-		return q.notAllowed()
+// handleMove is how Apple's programs put an event into another calendar.
+func (q *requestState) handleMove() error {
+	if q.target.level != levelItem {
+		return q.methodNotAllowed()
 	}
-	from, err := q.collection()
+	from, err := q.loadCollection()
 	if err != nil {
 		return err
 	}
-	to, err := q.destination()
+	to, err := q.resolveDestination()
 	if err != nil {
 		return err
 	}
-	a, err := q.organizer.Move(q.ctx(), q.Files, organizer.Place{In: from, Name: q.at.file}, to, space.MoveOptions{
-		WriteOptions: space.WriteOptions{IfMatch: q.tags("If-Match")}, Overwrite: !strings.EqualFold(q.R.Header.Get("Overwrite"), "F")})
+	a, err := q.organizer.Move(q.ctx(), q.Files, organizer.ItemLocation{Collection: from, Name: q.target.itemName}, to, space.MoveOptions{
+		WriteOptions: space.WriteOptions{IfMatch: q.headerETags("If-Match")}, Overwrite: !strings.EqualFold(q.Request.Header.Get("Overwrite"), "F")})
 	if errors.Is(err, space.ErrExists) {
 		return space.ErrPrecondition
 	}
 	if err != nil {
-		q.at.name = to.In.Name // where a UID is in the way
+		q.target.collectionName = to.Collection.Name // where a UID is in the way
 		return err
 	}
-	return q.done(a, a.Created)
+	return q.respondToWrite(a, a.Created)
 }
 
-// destination goes by the path alone: proxies rename hosts.
-func (q *request) destination() (organizer.Place, error) {
-	u, err := url.Parse(q.R.Header.Get("Destination"))
+// resolveDestination goes by the path alone: proxies rename hosts.
+func (q *requestState) resolveDestination() (organizer.ItemLocation, error) {
+	u, err := url.Parse(q.Request.Header.Get("Destination"))
 	if err != nil || u.Path == "" {
-		return organizer.Place{}, refuse(http.StatusBadRequest, "")
+		return organizer.ItemLocation{}, newStatusError(http.StatusBadRequest, "")
 	}
-	to, err := addressOf(u.Path, q.Login)
-	if err != nil || to.level != atItem || to.kind != q.at.kind {
-		return organizer.Place{}, refuse(http.StatusForbidden, "")
+	to, err := parseResourcePath(u.Path, q.Login)
+	if err != nil || to.level != levelItem || to.kind != q.target.kind {
+		return organizer.ItemLocation{}, newStatusError(http.StatusForbidden, "")
 	}
-	c, err := q.organizer.Collection(q.ctx(), q.Files, to.kind, to.name)
+	c, err := q.organizer.Collection(q.ctx(), q.Files, to.kind, to.collectionName)
 	if errors.Is(err, space.ErrNotFound) {
 		err = space.ErrNoParent
 	}
-	return organizer.Place{In: c, Name: to.file}, err
+	return organizer.ItemLocation{Collection: c, Name: to.itemName}, err
 }

@@ -11,53 +11,57 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-func collations() []string { return []string{"i;ascii-casemap", "i;octet", "i;unicode-casemap"} }
-
-func named(e *davxml.Element, name string) bool { return strings.EqualFold(e.Attr("name"), name) }
-
-// holds reports whether the tests in an element are met: all of them, but in CardDAV any unless it says otherwise.
-func holds(e *davxml.Element, met func(test *davxml.Element) bool) bool {
-	if test := e.Attr("test"); len(e.Children) > 0 && (test == "anyof" || test == "" && e.Name.Space == davxml.CardDAV) {
-		return slices.ContainsFunc(e.Children, met)
-	}
-	return !slices.ContainsFunc(e.Children, func(test *davxml.Element) bool { return !met(test) })
+func supportedCollations() []string {
+	return []string{"i;ascii-casemap", "i;octet", "i;unicode-casemap"}
 }
 
-// some reports whether one of those that a test names meets it, or there is none and the test wants that.
-func some[T any](test *davxml.Element, all []T, is func(T) bool, meets func(*davxml.Element, T) bool) bool {
+func hasNameAttr(e *davxml.Element, name string) bool { return strings.EqualFold(e.Attr("name"), name) }
+
+// evalTests reports whether the tests in an element are met: all of them, but in NamespaceCardDAV any unless it says otherwise.
+func evalTests(e *davxml.Element, passes func(test *davxml.Element) bool) bool {
+	if test := e.Attr("test"); len(e.Children) > 0 && (test == "anyof" || test == "" && e.Name.Space == davxml.NamespaceCardDAV) {
+		return slices.ContainsFunc(e.Children, passes)
+	}
+	return !slices.ContainsFunc(e.Children, func(test *davxml.Element) bool { return !passes(test) })
+}
+
+// matchAny reports whether one of those that a test names meets it, or there is none and the test wants that.
+func matchAny[T any](test *davxml.Element, candidates []T, isNamed func(T) bool, matches func(*davxml.Element, T) bool) bool {
 	if test.Child(test.Name.Space, "is-not-defined") != nil {
-		return !slices.ContainsFunc(all, is)
+		return !slices.ContainsFunc(candidates, isNamed)
 	}
-	return slices.ContainsFunc(all, func(x T) bool { return is(x) && meets(test, x) })
+	return slices.ContainsFunc(candidates, func(x T) bool { return isNamed(x) && matches(test, x) })
 }
 
-// matchPart tries a filter or a comp-filter on a part. Spans of time are not its matter: they are met.
-func matchPart(e *davxml.Element, p *contentline.Part) bool {
-	return holds(e, func(test *davxml.Element) bool {
+// matchComponent tries a filter or a comp-filter on a part. Spans of time are not its matter: they are met.
+func matchComponent(e *davxml.Element, p *contentline.Component) bool {
+	return evalTests(e, func(test *davxml.Element) bool {
 		switch test.Name.Local {
 		case "comp-filter":
-			return some(test, p.Parts, func(inner *contentline.Part) bool { return named(test, inner.Name) }, matchPart)
+			return matchAny(test, p.Children, func(inner *contentline.Component) bool { return hasNameAttr(test, inner.Name) }, matchComponent)
 		case "prop-filter":
-			return some(test, p.Props, func(l contentline.Prop) bool { return named(test, l.Name) || named(test, l.Group+"."+l.Name) }, matchProp)
+			return matchAny(test, p.Props, func(l contentline.Property) bool {
+				return hasNameAttr(test, l.Name) || hasNameAttr(test, l.Group+"."+l.Name)
+			}, matchProp)
 		}
 		return true
 	})
 }
 
-func matchProp(e *davxml.Element, l contentline.Prop) bool {
-	return holds(e, func(test *davxml.Element) bool {
+func matchProp(e *davxml.Element, l contentline.Property) bool {
+	return evalTests(e, func(test *davxml.Element) bool {
 		switch test.Name.Local {
 		case "text-match":
 			return matchText(test, l.Text())
 		case "param-filter":
-			return some(test, l.Parameters(), func(p contentline.Param) bool { return named(test, p.Name) }, matchParam)
+			return matchAny(test, l.Parameters(), func(p contentline.Param) bool { return hasNameAttr(test, p.Name) }, matchParam)
 		}
 		return true
 	})
 }
 
 func matchParam(e *davxml.Element, p contentline.Param) bool {
-	return holds(e, func(test *davxml.Element) bool {
+	return evalTests(e, func(test *davxml.Element) bool {
 		return matchText(test, strings.Split(strings.ReplaceAll(p.Value, `"`, ""), ",")...)
 	})
 }

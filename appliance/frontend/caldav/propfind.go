@@ -10,116 +10,116 @@ import (
 )
 
 // A resource is a path with its properties, as XML.
-type resource struct {
+type davResource struct {
 	href  string
 	props map[xml.Name]string
 }
 
-// usual returns the properties that are told when none is named (RFC 4918 §9.1), or all for who wants only names.
-func (r resource) usual(asked davxml.Asked) []xml.Name {
-	if len(asked.Names) > 0 {
+// defaultPropNames returns the properties that are told when none is named (RFC 4918 §9.1), or all for who wants only names.
+func (r davResource) defaultPropNames(requested davxml.PropRequest) []xml.Name {
+	if len(requested.Names) > 0 {
 		return nil
 	}
-	names := slices.SortedFunc(maps.Keys(r.props), byName)
+	names := slices.SortedFunc(maps.Keys(r.props), compareXMLNames)
 	return slices.DeleteFunc(names, func(n xml.Name) bool {
-		return !asked.OnlyNames && n.Space == davxml.DAV && !slices.Contains([]string{"resourcetype", "displayname",
+		return !requested.OnlyNames && n.Space == davxml.NamespaceDAV && !slices.Contains([]string{"resourcetype", "displayname",
 			"getetag", "getcontenttype", "getcontentlength", "getlastmodified"}, n.Local)
 	})
 }
 
 // An answer is a multistatus on its way.
-type answer struct {
-	*davxml.Answer
-	asked  davxml.Asked
-	shared map[xml.Name]string // what all resources have
+type multistatusWriter struct {
+	*davxml.MultistatusWriter
+	requested   davxml.PropRequest
+	commonProps map[xml.Name]string // what all resources have
 }
 
-// begin answers 207; the resources are those that may have properties of other namespaces than the known ones.
-func (q *request) begin(asked davxml.Asked, resources ...resource) answer {
-	var more []xml.Name
+// beginMultistatus answers 207; the resources are those that may have properties of other namespaces than the known ones.
+func (q *requestState) beginMultistatus(requested davxml.PropRequest, resources ...davResource) multistatusWriter {
+	var extraNames []xml.Name
 	for _, r := range resources {
-		more = append(more, r.usual(asked)...)
+		extraNames = append(extraNames, r.defaultPropNames(requested)...)
 	}
-	return answer{davxml.Begin(q.W, asked, more...), asked, q.sharedProps()}
+	return multistatusWriter{davxml.BeginMultistatus(q.Writer, requested, extraNames...), requested, q.commonProps()}
 }
 
-func (a answer) tell(r resource) {
-	usual := r.usual(a.asked)
-	if len(a.asked.Names) == 0 {
-		usual = append(usual, dav("current-user-principal"))
+func (a multistatusWriter) writeResource(r davResource) {
+	defaults := r.defaultPropNames(a.requested)
+	if len(a.requested.Names) == 0 {
+		defaults = append(defaults, davName("current-user-principal"))
 	}
-	a.Response(r.href, usual, func(n xml.Name) (string, bool) {
+	a.WriteResponse(r.href, defaults, func(n xml.Name) (string, bool) {
 		value, ok := r.props[n]
 		if !ok {
-			value, ok = a.shared[n]
+			value, ok = a.commonProps[n]
 		}
 		return value, ok
 	})
 }
 
-// propfind takes every Depth but 0 for 1.
-func (q *request) propfind() error {
-	body, err := davxml.Read(q.R)
+// handlePropfind takes every Depth but 0 for 1.
+func (q *requestState) handlePropfind() error {
+	body, err := davxml.ReadBody(q.Request)
 	if err != nil {
 		return err
 	}
-	asked := davxml.AskedIn(body)
-	all, items, err := q.resources(asked, q.R.Header.Get("Depth") != "0")
+	requested := davxml.ParsePropRequest(body)
+	all, items, err := q.loadResources(requested, q.Request.Header.Get("Depth") != "0")
 	if err != nil {
 		return err
 	}
-	a := q.begin(asked, all...)
+	a := q.beginMultistatus(requested, all...)
 	for _, r := range all {
-		a.tell(r)
+		a.writeResource(r)
 	}
 	for _, it := range items {
-		a.tell(q.itemResource(it))
+		a.writeResource(q.itemResource(it))
 	}
 	a.End()
 	return nil
 }
 
-// resources returns what has the path of the request, and if deep what is in it.
-func (q *request) resources(asked davxml.Asked, deep bool) ([]resource, []organizer.Item, error) {
-	switch q.at.level {
-	case onTheWay, atPrincipal:
-		return []resource{q.principalResource()}, nil, nil
-	case atHome:
-		all, err := q.homeResources(asked, deep)
+// loadResources returns what has the path of the request, and if deep what is in it.
+func (q *requestState) loadResources(requested davxml.PropRequest, withChildren bool) ([]davResource, []organizer.Item, error) {
+	switch q.target.level {
+	case levelAncestor, levelPrincipal:
+		return []davResource{q.principalResource()}, nil, nil
+	case levelHome:
+		all, err := q.loadHomeResources(requested, withChildren)
 		return all, nil, err
 	}
-	c, err := q.collection()
+	c, err := q.loadCollection()
 	if err != nil {
 		return nil, nil, err
 	}
-	if q.at.level == atItem {
-		it, _, err := q.organizer.Read(q.ctx(), q.Files, c, q.at.file)
+	if q.target.level == levelItem {
+		it, _, err := q.organizer.Read(q.ctx(), q.Files, c, q.target.itemName)
 		return nil, []organizer.Item{it}, err
 	}
-	var state organizer.State
-	if deep || wantsToken(asked) {
-		state, err = q.organizer.State(q.ctx(), q.Files, c)
+	var state organizer.Snapshot
+	if withChildren || needsSyncToken(requested) {
+		state, err = q.organizer.TakeSnapshot(q.ctx(), q.Files, c)
 	}
-	if !deep {
+	if !withChildren {
 		state.Items = nil
 	}
-	return []resource{q.collectionResource(c, state.Token)}, state.Items, err
+	return []davResource{q.collectionResource(c, state.Token)}, state.Items, err
 }
 
-func (q *request) homeResources(asked davxml.Asked, deep bool) ([]resource, error) {
-	collections, err := q.organizer.Collections(q.ctx(), q.Files, q.at.kind)
+func (q *requestState) loadHomeResources(requested davxml.PropRequest, withChildren bool) ([]davResource, error) {
+	collections, err := q.organizer.Collections(q.ctx(), q.Files, q.target.kind)
 	if err != nil {
 		return nil, err
 	}
-	home, err := q.organizer.Home(q.ctx(), q.Files, q.at.kind)
-	all := []resource{q.homeResource(home)}
-	if err != nil || !deep {
+	home, err := q.organizer.EnsureHomeFolder(q.ctx(), q.Files, q.target.kind)
+	all := []davResource{q.homeResource(home)}
+	if err != nil || !withChildren {
 		return all, err
 	}
 	for _, c := range collections {
-		var state organizer.State
-		if wantsToken(asked) {
-			if state, err = q.organizer.State(q.ctx(), q.Files, c); err != nil {
+		var state organizer.Snapshot
+		if needsSyncToken(requested) {
+			if state, err = q.organizer.TakeSnapshot(q.ctx(), q.Files, c); err != nil {
 				return nil, err
 			}
 		}
@@ -128,9 +128,9 @@ func (q *request) homeResources(asked davxml.Asked, deep bool) ([]resource, erro
 	return all, nil
 }
 
-// wantsToken reports whether the items of collections must be listed to answer.
-func wantsToken(asked davxml.Asked) bool {
-	return len(asked.Names) == 0 || slices.ContainsFunc(asked.Names, func(n xml.Name) bool {
-		return n == dav("sync-token") || n == davxml.Name(davxml.CalServer, "getctag")
+// needsSyncToken reports whether the items of collections must be listed to answer.
+func needsSyncToken(requested davxml.PropRequest) bool {
+	return len(requested.Names) == 0 || slices.ContainsFunc(requested.Names, func(n xml.Name) bool {
+		return n == davName("sync-token") || n == davxml.Name(davxml.NamespaceCalendarServer, "getctag")
 	})
 }

@@ -12,115 +12,119 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// tokenStart makes a URI of a token, as RFC 6578 wants it.
-const tokenStart = "urn:redhen:sync:"
+// syncTokenPrefix makes a URI of a token, as RFC 6578 wants it.
+const syncTokenPrefix = "urn:redhen:sync:"
 
-func dav(local string) xml.Name { return davxml.Name(davxml.DAV, local) }
-func cal(local string) xml.Name { return davxml.Name(davxml.CalDAV, local) }
+func davName(local string) xml.Name    { return davxml.Name(davxml.NamespaceDAV, local) }
+func calDAVName(local string) xml.Name { return davxml.Name(davxml.NamespaceCalDAV, local) }
 
-func byName(a, b xml.Name) int {
+func compareXMLNames(a, b xml.Name) int {
 	return cmp.Or(cmp.Compare(a.Space, b.Space), cmp.Compare(a.Local, b.Local))
 }
 
-// each returns every word between two pieces of XML.
-func each(before string, words []string, after string) string {
-	return before + strings.Join(words, after+before) + after
+// wrapEach returns every word between two pieces of XML.
+func wrapEach(before string, values []string, after string) string {
+	return before + strings.Join(values, after+before) + after
 }
 
-func reports(names ...string) string {
-	return each("<d:supported-report><d:report><", names, "/></d:report></d:supported-report>")
+func supportedReportsXML(names ...string) string {
+	return wrapEach("<d:supported-report><d:report><", names, "/></d:report></d:supported-report>")
 }
 
-func privileges(names string) string {
-	return each("<d:privilege><d:", strings.Fields(names), "/></d:privilege>")
+func privilegesXML(names string) string {
+	return wrapEach("<d:privilege><d:", strings.Fields(names), "/></d:privilege>")
 }
 
-func (q *request) principalHref() string { return davxml.Href(principals + "/" + q.Login + "/") }
+func (q *requestState) principalHref() string {
+	return davxml.HrefElement(principalsPath + "/" + q.Login + "/")
+}
 
-// sharedProps are those that every path has; Apple's programs ask for the principal at all of them.
-func (q *request) sharedProps() map[xml.Name]string {
+// commonProps are those that every path has; Apple's programs ask for the principal at all of them.
+func (q *requestState) commonProps() map[xml.Name]string {
 	return map[xml.Name]string{
-		dav("current-user-principal"):     q.principalHref(),
-		dav("owner"):                      q.principalHref(),
-		dav("principal-collection-set"):   davxml.Href(principals + "/"),
-		dav("current-user-privilege-set"): privileges("read read-current-user-privilege-set write write-properties write-content bind unbind"),
+		davName("current-user-principal"):     q.principalHref(),
+		davName("owner"):                      q.principalHref(),
+		davName("principal-collection-set"):   davxml.HrefElement(principalsPath + "/"),
+		davName("current-user-privilege-set"): privilegesXML("read read-current-user-privilege-set write write-properties write-content bind unbind"),
 	}
 }
 
 // principalResource is the principal, or a folder on the way to it, which names the homes too: some programs ask no further.
-func (q *request) principalResource() resource {
-	home := func(kind organizer.Kind) string { return davxml.Href(dialectOf(kind).homes + "/" + q.Login + "/") }
+func (q *requestState) principalResource() davResource {
+	home := func(kind organizer.CollectionKind) string {
+		return davxml.HrefElement(protocolNamesFor(kind).homesPath + "/" + q.Login + "/")
+	}
 	props := map[xml.Name]string{
-		dav("resourcetype"):                                 "<d:collection/>",
-		dav("principal-URL"):                                q.principalHref(),
-		dav("current-user-privilege-set"):                   privileges("read read-current-user-privilege-set"),
-		dav("supported-report-set"):                         reports("d:expand-property", "d:principal-property-search", "d:principal-search-property-set"),
-		cal("calendar-home-set"):                            home(organizer.Calendar),
-		davxml.Name(davxml.CardDAV, "addressbook-home-set"): home(organizer.Book),
+		davName("resourcetype"):                                      "<d:collection/>",
+		davName("principal-URL"):                                     q.principalHref(),
+		davName("current-user-privilege-set"):                        privilegesXML("read read-current-user-privilege-set"),
+		davName("supported-report-set"):                              supportedReportsXML("d:expand-property", "d:principal-property-search", "d:principal-search-property-set"),
+		calDAVName("calendar-home-set"):                              home(organizer.KindCalendar),
+		davxml.Name(davxml.NamespaceCardDAV, "addressbook-home-set"): home(organizer.KindAddressBook),
 	}
-	if q.at.level == atPrincipal {
-		props[dav("resourcetype")] += "<d:principal/>"
-		props[dav("displayname")] = davxml.Text(cmp.Or(q.FullName, q.Login))
-		props[dav("group-membership")] = ""
-		props[cal("calendar-user-address-set")] = q.principalHref() // redhen knows nobody's mail address
-		props[cal("calendar-user-type")] = "INDIVIDUAL"
-		props[davxml.Name(davxml.CalServer, "calendar-proxy-read-for")] = ""
-		props[davxml.Name(davxml.CalServer, "calendar-proxy-write-for")] = ""
+	if q.target.level == levelPrincipal {
+		props[davName("resourcetype")] += "<d:principal/>"
+		props[davName("displayname")] = davxml.EscapeText(cmp.Or(q.FullName, q.Login))
+		props[davName("group-membership")] = ""
+		props[calDAVName("calendar-user-address-set")] = q.principalHref() // redhen knows nobody's mail address
+		props[calDAVName("calendar-user-type")] = "INDIVIDUAL"
+		props[davxml.Name(davxml.NamespaceCalendarServer, "calendar-proxy-read-for")] = ""
+		props[davxml.Name(davxml.NamespaceCalendarServer, "calendar-proxy-write-for")] = ""
 	}
-	return resource{q.at.base, props}
+	return davResource{q.target.basePath, props}
 }
 
-func (q *request) homeResource(home space.Info) resource {
-	props := storedProps(home.Props)
-	props[dav("resourcetype")] = "<d:collection/>"
-	props[dav("supported-report-set")] = ""
-	return resource{q.at.base, props}
+func (q *requestState) homeResource(home space.Info) davResource {
+	props := decodeStoredProps(home.Props)
+	props[davName("resourcetype")] = "<d:collection/>"
+	props[davName("supported-report-set")] = ""
+	return davResource{q.target.basePath, props}
 }
 
-func (q *request) collectionResource(c organizer.Collection, token string) resource {
-	d, props := dialectOf(c.Kind), storedProps(c.Props)
-	props[dav("resourcetype")] = "<d:collection/><" + d.prefix + d.collection + "/>"
-	props[dav("displayname")] = davxml.Text(q.title(c))
-	props[dav("sync-token")] = tokenStart + token
-	props[dav("supported-report-set")] = reports("d:sync-collection", d.prefix+d.collection+"-multiget", d.prefix+d.collection+"-query")
-	props[davxml.Name(davxml.CalServer, "getctag")] = tokenStart + token
-	props[davxml.Name(d.space, "max-resource-size")] = strconv.Itoa(organizer.MaxItem)
-	props[davxml.Name(d.space, "supported-collation-set")] = each("<"+d.prefix+"supported-collation>", collations(), "</"+d.prefix+"supported-collation>")
-	if c.Kind == organizer.Book {
+func (q *requestState) collectionResource(c organizer.Collection, token string) davResource {
+	d, props := protocolNamesFor(c.Kind), decodeStoredProps(c.Props)
+	props[davName("resourcetype")] = "<d:collection/><" + d.xmlPrefix + d.collectionType + "/>"
+	props[davName("displayname")] = davxml.EscapeText(q.displayName(c))
+	props[davName("sync-token")] = syncTokenPrefix + token
+	props[davName("supported-report-set")] = supportedReportsXML("d:sync-collection", d.xmlPrefix+d.collectionType+"-multiget", d.xmlPrefix+d.collectionType+"-query")
+	props[davxml.Name(davxml.NamespaceCalendarServer, "getctag")] = syncTokenPrefix + token
+	props[davxml.Name(d.namespace, "max-resource-size")] = strconv.Itoa(organizer.MaxItemBytes)
+	props[davxml.Name(d.namespace, "supported-collation-set")] = wrapEach("<"+d.xmlPrefix+"supported-collation>", supportedCollations(), "</"+d.xmlPrefix+"supported-collation>")
+	if c.Kind == organizer.KindAddressBook {
 		// 4.0 is taken too. Were it offered, DAVx5 would write it, and iPhones read its photos and groups badly.
-		props[davxml.Name(d.space, "supported-address-data")] = `<card:address-data-type content-type="text/vcard" version="3.0"/>`
-		return resource{q.at.collectionHref(c.Name), props}
+		props[davxml.Name(d.namespace, "supported-address-data")] = `<card:address-data-type content-type="text/vcard" version="3.0"/>`
+		return davResource{q.target.collectionHref(c.Name), props}
 	}
-	props[cal("supported-calendar-data")] = `<cal:calendar-data content-type="text/calendar" version="2.0"/>`
-	props[cal("supported-calendar-component-set")] = each(`<cal:comp name="`, componentsOf(c), `"/>`)
-	if name := davxml.Name(davxml.AppleICal, "calendar-color"); props[name] == "" {
+	props[calDAVName("supported-calendar-data")] = `<cal:calendar-data content-type="text/calendar" version="2.0"/>`
+	props[calDAVName("supported-calendar-component-set")] = wrapEach(`<cal:comp name="`, supportedComponents(c), `"/>`)
+	if name := davxml.Name(davxml.NamespaceAppleICal, "calendar-color"); props[name] == "" {
 		props[name] = c.Colour
 	}
-	return resource{q.at.collectionHref(c.Name), props}
+	return davResource{q.target.collectionHref(c.Name), props}
 }
 
-// title is that of a collection; the one that everybody has at first is called as on the pages.
-func (q *request) title(c organizer.Collection) string {
-	if c.Title == organizer.Personal && len(c.Props[organizer.TitleProp]) == 0 {
-		return q.Words.Say("agenda.personal")
+// displayName is that of a collection; the one that everybody has at first is called as on the pages.
+func (q *requestState) displayName(c organizer.Collection) string {
+	if c.Title == organizer.DefaultCollectionName && len(c.Props[organizer.TitleProp]) == 0 {
+		return q.Translator.Translate("agenda.personal")
 	}
 	return c.Title
 }
 
-func (q *request) itemResource(it organizer.Item) resource {
-	return resource{q.at.collectionHref(q.at.name) + it.Name, map[xml.Name]string{
-		dav("resourcetype"):     "",
-		dav("getetag"):          davxml.Text(it.ETag()),
-		dav("getcontenttype"):   q.mediaType(it),
-		dav("getcontentlength"): strconv.FormatInt(it.Size, 10),
-		dav("getlastmodified"):  it.ModTime.UTC().Format(http.TimeFormat),
+func (q *requestState) itemResource(it organizer.Item) davResource {
+	return davResource{q.target.collectionHref(q.target.collectionName) + it.Name, map[xml.Name]string{
+		davName("resourcetype"):     "",
+		davName("getetag"):          davxml.EscapeText(it.ETag()),
+		davName("getcontenttype"):   q.itemContentType(it),
+		davName("getcontentlength"): strconv.FormatInt(it.Size, 10),
+		davName("getlastmodified"):  it.ModTime.UTC().Format(http.TimeFormat),
 	}}
 }
 
-func (q *request) mediaType(it organizer.Item) string {
-	t := dialectOf(q.at.kind).mediaType + "; charset=utf-8"
-	if it.Component() != "" {
-		t += "; component=" + strings.ToLower(it.Component())
+func (q *requestState) itemContentType(it organizer.Item) string {
+	t := protocolNamesFor(q.target.kind).mediaType + "; charset=utf-8"
+	if it.ComponentName() != "" {
+		t += "; component=" + strings.ToLower(it.ComponentName())
 	}
 	return t
 }

@@ -13,93 +13,93 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-func (q *request) report() error {
-	body, err := davxml.Read(q.R)
+func (q *requestState) handleReport() error {
+	body, err := davxml.ReadBody(q.Request)
 	switch {
 	case err != nil:
 		return err
 	case body == nil:
-		return refuse(http.StatusBadRequest, "")
-	case q.at.level < atCollection:
-		return q.reportAbove(body)
+		return newStatusError(http.StatusBadRequest, "")
+	case q.target.level < levelCollection:
+		return q.handlePrincipalReport(body)
 	}
-	c, err := q.collection()
-	switch d := dialectOf(q.at.kind); {
+	c, err := q.loadCollection()
+	switch d := protocolNamesFor(q.target.kind); {
 	case err != nil:
 		return err
-	case body.Is(d.space, d.collection+"-multiget"):
-		return q.multiget(c, body)
-	case body.Is(d.space, d.collection+"-query"):
-		return q.query(c, body)
-	case body.Is(davxml.DAV, "sync-collection") && q.at.level == atCollection:
-		return q.sync(c, body)
+	case body.Is(d.namespace, d.collectionType+"-multiget"):
+		return q.handleMultiget(c, body)
+	case body.Is(d.namespace, d.collectionType+"-query"):
+		return q.handleQuery(c, body)
+	case body.Is(davxml.NamespaceDAV, "sync-collection") && q.target.level == levelCollection:
+		return q.handleSyncCollection(c, body)
 	}
-	return refuse(http.StatusForbidden, "<d:supported-report/>")
+	return newStatusError(http.StatusForbidden, "<d:supported-report/>")
 }
 
-// reportAbove answers what Apple's programs ask about other people: there are none to be found.
-func (q *request) reportAbove(body *davxml.Element) error {
+// handlePrincipalReport answers what Apple's programs ask about other people: there are none to be found.
+func (q *requestState) handlePrincipalReport(body *davxml.Element) error {
 	switch {
-	case body.Is(davxml.DAV, "expand-property") && q.at.level <= atPrincipal:
-		var asked davxml.Asked
+	case body.Is(davxml.NamespaceDAV, "expand-property") && q.target.level <= levelPrincipal:
+		var requested davxml.PropRequest
 		r := q.principalResource()
 		for name := range r.props {
 			if slices.ContainsFunc(body.Children, func(p *davxml.Element) bool { return p.Attr("name") == name.Local }) {
-				asked.Names = append(asked.Names, name)
+				requested.Names = append(requested.Names, name)
 			}
 		}
-		slices.SortFunc(asked.Names, byName)
-		a := q.begin(asked)
-		a.tell(r)
+		slices.SortFunc(requested.Names, compareXMLNames)
+		a := q.beginMultistatus(requested)
+		a.writeResource(r)
 		a.End()
-	case body.Is(davxml.DAV, "principal-search-property-set"):
-		q.W.Header().Set("Content-Type", davxml.ContentType)
-		io.WriteString(q.W, `<?xml version="1.0" encoding="utf-8"?>`+"\n"+`<d:principal-search-property-set xmlns:d="DAV:"/>`+"\n")
-	case body.Is(davxml.DAV, "principal-property-search"), body.Is(davxml.CalServer, "calendarserver-principal-search"):
-		q.begin(davxml.Asked{}).End()
+	case body.Is(davxml.NamespaceDAV, "principal-search-property-set"):
+		q.Writer.Header().Set("Content-Type", davxml.ContentType)
+		io.WriteString(q.Writer, `<?xml version="1.0" encoding="utf-8"?>`+"\n"+`<d:principal-search-property-set xmlns:d="DAV:"/>`+"\n")
+	case body.Is(davxml.NamespaceDAV, "principal-property-search"), body.Is(davxml.NamespaceCalendarServer, "calendarserver-principal-search"):
+		q.beginMultistatus(davxml.PropRequest{}).End()
 	default:
-		return refuse(http.StatusForbidden, "<d:supported-report/>")
+		return newStatusError(http.StatusForbidden, "<d:supported-report/>")
 	}
 	return nil
 }
 
-func (q *request) multiget(c organizer.Collection, body *davxml.Element) error {
-	var rows []row
-	for _, href := range body.All(davxml.DAV, "href") {
-		u, err := q.R.URL.Parse(href.Text())
+func (q *requestState) handleMultiget(c organizer.Collection, body *davxml.Element) error {
+	var rows []reportRow
+	for _, href := range body.ChildrenNamed(davxml.NamespaceDAV, "href") {
+		u, err := q.Request.URL.Parse(href.Text())
 		if err != nil { // a percent sign that a program has not escaped
 			u = &url.URL{Path: href.Text()}
 		}
-		r := row{href: u.Path, status: http.StatusNotFound}
-		if at, err := addressOf(u.Path, q.Login); err == nil && at.level == atItem && at.kind == c.Kind && at.name == c.Name {
-			r.status, r.item.Name, r.unread = 0, at.file, true
+		r := reportRow{href: u.Path, status: http.StatusNotFound}
+		if target, err := parseResourcePath(u.Path, q.Login); err == nil && target.level == levelItem && target.kind == c.Kind && target.collectionName == c.Name {
+			r.status, r.item.Name, r.needsLoad = 0, target.itemName, true
 		}
 		rows = append(rows, r)
 	}
-	return q.tellRows(c, davxml.AskedIn(body), rows, "")
+	return q.writeReport(c, davxml.ParsePropRequest(body), rows, "")
 }
 
-// sync tells all that has changed, whatever limit is asked for.
-func (q *request) sync(c organizer.Collection, body *davxml.Element) (err error) {
-	var now organizer.State
-	var gone []string
-	if since := body.Child(davxml.DAV, "sync-token").Text(); since == "" {
-		now, err = q.organizer.State(q.ctx(), q.Files, c)
+// handleSyncCollection tells all that has changed, whatever limit is asked for.
+func (q *requestState) handleSyncCollection(c organizer.Collection, body *davxml.Element) (err error) {
+	var state organizer.Snapshot
+	var deleted []string
+	if since := body.Child(davxml.NamespaceDAV, "sync-token").Text(); since == "" {
+		state, err = q.organizer.TakeSnapshot(q.ctx(), q.Files, c)
 	} else {
-		now, gone, err = q.organizer.Changes(q.ctx(), q.Files, c, strings.TrimPrefix(since, tokenStart))
+		state, deleted, err = q.organizer.ChangesSince(q.ctx(), q.Files, c, strings.TrimPrefix(since, syncTokenPrefix))
 	}
 	if err != nil {
 		return err
 	}
-	var rows []row
-	for _, name := range gone { // first: another file may have the UID of one by now
-		rows = append(rows, row{href: q.at.collectionHref(c.Name) + name, status: http.StatusNotFound})
+	var rows []reportRow
+	for _, name := range deleted { // first: another file may have the UID of one by now
+		rows = append(rows, reportRow{href: q.target.collectionHref(c.Name) + name, status: http.StatusNotFound})
 	}
-	return q.tellRows(c, davxml.AskedIn(body), append(rows, q.rowsOf(now.Items)...), "<d:sync-token>"+tokenStart+now.Token+"</d:sync-token>")
+	return q.writeReport(c, davxml.ParsePropRequest(body), append(rows, q.rowsForItems(state.Items)...), "<d:sync-token>"+syncTokenPrefix+state.Token+"</d:sync-token>")
 }
 
-func (q *request) query(c organizer.Collection, body *davxml.Element) error {
-	f, err := q.filterIn(c, body)
+func (q *requestState) handleQuery(c organizer.Collection, body *davxml.Element) error {
+	f, err := q.parseFilter(c, body)
 	if err != nil {
 		return err
 	}
@@ -109,10 +109,10 @@ func (q *request) query(c organizer.Collection, body *davxml.Element) error {
 	}
 	var found []organizer.Item
 	for _, it := range items {
-		if q.at.level == atItem && it.Name != q.at.file {
+		if q.target.level == levelItem && it.Name != q.target.itemName {
 			continue
 		}
-		ok, err := q.passes(c, it, f)
+		ok, err := q.matchesFilter(c, it, f)
 		if err != nil {
 			return err
 		}
@@ -120,17 +120,17 @@ func (q *request) query(c organizer.Collection, body *davxml.Element) error {
 			found = append(found, it)
 		}
 	}
-	if q.at.level == atItem && !slices.ContainsFunc(items, func(it organizer.Item) bool { return it.Name == q.at.file }) {
+	if q.target.level == levelItem && !slices.ContainsFunc(items, func(it organizer.Item) bool { return it.Name == q.target.itemName }) {
 		return space.ErrNotFound
 	}
-	return q.tellRows(c, davxml.AskedIn(body), q.limited(q.rowsOf(found), body), "")
+	return q.writeReport(c, davxml.ParsePropRequest(body), q.applyResultLimit(q.rowsForItems(found), body), "")
 }
 
-// limited ends the rows of an address book where the query says so (RFC 6352 §8.6.2).
-func (q *request) limited(rows []row, body *davxml.Element) []row {
-	most, err := strconv.Atoi(body.Child(davxml.CardDAV, "limit").Child(davxml.CardDAV, "nresults").Text())
-	if err != nil || most <= 0 || len(rows) <= most {
+// applyResultLimit ends the rows of an address book where the query says so (RFC 6352 §8.6.2).
+func (q *requestState) applyResultLimit(rows []reportRow, body *davxml.Element) []reportRow {
+	limit, err := strconv.Atoi(body.Child(davxml.NamespaceCardDAV, "limit").Child(davxml.NamespaceCardDAV, "nresults").Text())
+	if err != nil || limit <= 0 || len(rows) <= limit {
 		return rows
 	}
-	return append(rows[:most], row{href: q.at.href(), status: http.StatusInsufficientStorage})
+	return append(rows[:limit], reportRow{href: q.target.href(), status: http.StatusInsufficientStorage})
 }

@@ -10,47 +10,47 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-func TestSyncTellsWhatHasChanged(t *testing.T) {
+func TestSyncCollection_ReportsChanges(t *testing.T) {
 	for _, level := range []uint64{1, catalog.Level} {
-		a := newApp(t)
+		a := newTestClient(t)
 		a.store.Level = level
 		for _, uid := range []string{"stays", "changes", "goes", "long-gone", "breaks"} {
-			a.add(personal+uid+".ics", event(uid, "1"))
+			a.createItem(personalCalendar+uid+".ics", eventObject(uid, "1"))
 		}
-		a.ask("DELETE", personal+"long-gone.ics", "").is(204)
-		token := a.sync(personal, "").token()
-		a.ask("PUT", personal+"changes.ics", event("changes", "2")).is(204)
-		a.ask("DELETE", personal+"goes.ics", "").is(204)
-		a.add(personal+"new.ics", event("new", "1"))
+		a.send("DELETE", personalCalendar+"long-gone.ics", "").expect(204)
+		token := a.syncCollection(personalCalendar, "").syncToken()
+		a.send("PUT", personalCalendar+"changes.ics", eventObject("changes", "2")).expect(204)
+		a.send("DELETE", personalCalendar+"goes.ics", "").expect(204)
+		a.createItem(personalCalendar+"new.ics", eventObject("new", "1"))
 		if _, err := a.files.Put(t.Context(), "/Calendars/Personal/breaks.ics", strings.NewReader("?"), space.PutOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		r := a.sync(personal, token)
-		equal(t, r.names(), "breaks.ics=404 goes.ics=404 changes.ics new.ics")
-		equal(t, a.sync(personal, r.token()).names(), "")
+		r := a.syncCollection(personalCalendar, token)
+		assertEqual(t, r.responseNames(), "breaks.ics=404 goes.ics=404 changes.ics new.ics")
+		assertEqual(t, a.syncCollection(personalCalendar, r.syncToken()).responseNames(), "")
 
-		a.door = caldav.New(organizer.New()) // another house, or this one after a start
-		equal(t, a.sync(personal, r.token()).names(), "")
-		a.sync(personal, token).is(403, "valid-sync-token")
-		a.sync(friends, r.token()).is(403, "valid-sync-token")
+		a.handler = caldav.NewHandler(organizer.New()) // another house, or this one after a start
+		assertEqual(t, a.syncCollection(personalCalendar, r.syncToken()).responseNames(), "")
+		a.syncCollection(personalCalendar, token).expect(403, "valid-sync-token")
+		a.syncCollection(personalAddressBook, r.syncToken()).expect(403, "valid-sync-token")
 	}
 }
 
 // The program that brought it has it, though no list ever had.
-func TestSyncTellsOfWhatCameAndWentBetweenTwoLooks(t *testing.T) {
-	a := newApp(t)
-	token := a.sync(personal, "").token()
-	a.add(personal+"brief.ics", event("brief", "1"))
-	a.ask("DELETE", personal+"brief.ics", "").is(204)
-	equal(t, a.sync(personal, token).names(), "brief.ics=404")
+func TestSyncCollection_ReportsItemCreatedAndDeletedBetweenSyncs(t *testing.T) {
+	a := newTestClient(t)
+	token := a.syncCollection(personalCalendar, "").syncToken()
+	a.createItem(personalCalendar+"brief.ics", eventObject("brief", "1"))
+	a.send("DELETE", personalCalendar+"brief.ics", "").expect(204)
+	assertEqual(t, a.syncCollection(personalCalendar, token).responseNames(), "brief.ics=404")
 }
 
-func TestQueriesOfCalendars(t *testing.T) {
-	a := newApp(t)
-	a.add(personal+"once.ics", entry("VEVENT", "once", "DTSTART:20260325T100000Z", "DURATION:PT1H", "SUMMARY:Große Wäsche", `ATTENDEE;PARTSTAT=ACCEPTED:mailto:a@example.com`))
-	a.add(personal+"yearly.ics", entry("VEVENT", "yearly", "DTSTART;VALUE=DATE:19800412", "RRULE:FREQ=YEARLY", "BEGIN:VALARM", "TRIGGER:-PT1H", "END:VALARM"))
-	a.add(personal+"open.ics", entry("VTODO", "open"))
-	a.add(personal+"done.ics", entry("VTODO", "done", "DUE:20260101T000000Z", "COMPLETED:20260101T000000Z"))
+func TestCalendarQuery_Filters(t *testing.T) {
+	a := newTestClient(t)
+	a.createItem(personalCalendar+"once.ics", calendarObject("VEVENT", "once", "DTSTART:20260325T100000Z", "DURATION:PT1H", "SUMMARY:Große Wäsche", `ATTENDEE;PARTSTAT=ACCEPTED:mailto:a@example.com`))
+	a.createItem(personalCalendar+"yearly.ics", calendarObject("VEVENT", "yearly", "DTSTART;VALUE=DATE:19800412", "RRULE:FREQ=YEARLY", "BEGIN:VALARM", "TRIGGER:-PT1H", "END:VALARM"))
+	a.createItem(personalCalendar+"open.ics", calendarObject("VTODO", "open"))
+	a.createItem(personalCalendar+"done.ics", calendarObject("VTODO", "done", "DUE:20260101T000000Z", "COMPLETED:20260101T000000Z"))
 	events := func(tests string) string { return `<C:comp-filter name="VEVENT">` + tests + "</C:comp-filter>" }
 	night := events(`<C:time-range start="20260411T230000Z" end="20260411T233000Z"/>`)
 	for _, c := range [][2]string{
@@ -68,22 +68,22 @@ func TestQueriesOfCalendars(t *testing.T) {
 		{`<C:comp-filter name="VTODO"><C:prop-filter name="COMPLETED"><C:is-not-defined/></C:prop-filter></C:comp-filter>`, "open.ics"},
 		{`<C:comp-filter name="VTODO"><C:time-range start="20260201T000000Z"/></C:comp-filter>`, "open.ics"},
 	} {
-		if got := a.query(c[0]).names(); got != c[1] {
+		if got := a.calendarQuery(c[0]).responseNames(); got != c[1] {
 			t.Errorf("%s: got %q, want %q", c[0], got, c[1])
 		}
 	}
-	a.proppatch(personal, "<C:calendar-timezone>BEGIN:VCALENDAR&#13;\nBEGIN:VTIMEZONE&#13;\nTZID:Europe/Berlin&#13;\nEND:VTIMEZONE\nEND:VCALENDAR</C:calendar-timezone>")
-	equal(t, a.query(night).names(), "yearly.ics")
-	a.query(events(`<C:time-range start="soon"/>`)).is(403, "valid-filter")
-	a.query(events(`<C:prop-filter name="UID"><C:text-match collation="i;odd">a</C:text-match></C:prop-filter>`)).is(403, "supported-collation")
-	a.query(strings.Repeat(events(""), 200)).is(403, "supported-filter")
-	a.report(personal, "C:free-busy-query", "").is(403, "supported-report")
+	a.proppatch(personalCalendar, "<C:calendar-timezone>BEGIN:VCALENDAR&#13;\nBEGIN:VTIMEZONE&#13;\nTZID:Europe/Berlin&#13;\nEND:VTIMEZONE\nEND:VCALENDAR</C:calendar-timezone>")
+	assertEqual(t, a.calendarQuery(night).responseNames(), "yearly.ics")
+	a.calendarQuery(events(`<C:time-range start="soon"/>`)).expect(403, "valid-filter")
+	a.calendarQuery(events(`<C:prop-filter name="UID"><C:text-match collation="i;odd">a</C:text-match></C:prop-filter>`)).expect(403, "supported-collation")
+	a.calendarQuery(strings.Repeat(events(""), 200)).expect(403, "supported-filter")
+	a.report(personalCalendar, "C:free-busy-query", "").expect(403, "supported-report")
 }
 
-func TestQueriesOfAddressBooks(t *testing.T) {
-	a := newApp(t)
-	a.add(friends+"ann.vcf", card("ann", "FN:Änn Test", "item1.EMAIL;TYPE=INTERNET,WORK:ann@example.com"))
-	a.add(friends+"ben.vcf", card("ben", "FN:Ben Test", "TEL:1"))
+func TestAddressBookQuery_Filters(t *testing.T) {
+	a := newTestClient(t)
+	a.createItem(personalAddressBook+"ann.vcf", vCardObject("ann", "FN:Änn Test", "item1.EMAIL;TYPE=INTERNET,WORK:ann@example.com"))
+	a.createItem(personalAddressBook+"ben.vcf", vCardObject("ben", "FN:Ben Test", "TEL:1"))
 	name := func(how, text string) string {
 		return `<R:prop-filter name="FN"><R:text-match collation="i;unicode-casemap" match-type="` + how + `">` + text + "</R:text-match></R:prop-filter>"
 	}
@@ -96,7 +96,7 @@ func TestQueriesOfAddressBooks(t *testing.T) {
 		{`<R:filter><R:prop-filter name="EMAIL"><R:param-filter name="TYPE"><R:text-match match-type="equals">work</R:text-match></R:param-filter></R:prop-filter></R:filter>`, "ann.vcf"},
 		{"<R:filter/><R:limit><R:nresults>1</R:nresults></R:limit>", "ann.vcf Personal=507"},
 	} {
-		if got := a.report(friends, "R:addressbook-query", props("getetag R:address-data")+c[0]).names(); got != c[1] {
+		if got := a.report(personalAddressBook, "R:addressbook-query", propElement("getetag R:address-data")+c[0]).responseNames(); got != c[1] {
 			t.Errorf("%s: got %q, want %q", c[0], got, c[1])
 		}
 	}

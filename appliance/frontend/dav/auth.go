@@ -22,93 +22,93 @@ import (
 	"redhen/raftnode"
 )
 
-// nonceLife is how long a Digest nonce may be used; after it the client gets a new
+// nonceLifetime is how long a Digest nonce may be used; after it the client gets a new
 // one without asking its person.
-const nonceLife = 10 * time.Minute
+const nonceLifetime = 10 * time.Minute
 
-// Secrets are the passwords of the circle, as far as a door may know them.
-type Secrets interface {
+// CredentialStore are the passwords of the circle, as far as a door may know them.
+type CredentialStore interface {
 	// CheckPassword returns the account if the password is that of the name or of one of its
 	// devices. Both are the bytes that a program sent, in whatever coding its system writes.
-	// Any error but account.ErrWrong says that the password was not looked at.
+	// Any error but account.ErrWrongCredentials says that the password was not looked at.
 	CheckPassword(ctx context.Context, name, password string) (ident.AccountID, error)
-	// Digests returns the account of a name and, for each of its device passwords,
+	// DigestHashes returns the account of a name and, for each of its device passwords,
 	// the MD5 of "name:realm:password" (HA1 of RFC 7616) as 32 hex digits; none when
 	// there is no such name.
-	Digests(ctx context.Context, name, realm string) (ident.AccountID, []string)
+	DigestHashes(ctx context.Context, name, realm string) (ident.AccountID, []string)
 }
 
-// Passwords is Basic (RFC 7617) and Digest (RFC 7616, MD5, for Windows refuses Basic
+// PasswordAuthenticator is Basic (RFC 7617) and Digest (RFC 7616, MD5, for Windows refuses Basic
 // over plain http) over Secrets.
-type Passwords struct {
-	secrets Secrets
-	realm   string
-	key     [32]byte // of the nonces; drawn at start, so that nonces need no memory
-	now     func() time.Time
+type PasswordAuthenticator struct {
+	credentials CredentialStore
+	realm       string
+	nonceKey    [32]byte // of the nonces; drawn at start, so that nonces need no memory
+	now         func() time.Time
 }
 
-var _ Authenticator = (*Passwords)(nil)
+var _ Authenticator = (*PasswordAuthenticator)(nil)
 
-// NewPasswords returns an Authenticator. The realm is part of every stored Digest
+// NewPasswordAuthenticator returns an Authenticator. The realm is part of every stored Digest
 // secret and may never change; now is the clock, nil for time.Now.
-func NewPasswords(s Secrets, realm string, now func() time.Time) *Passwords {
+func NewPasswordAuthenticator(s CredentialStore, realm string, now func() time.Time) *PasswordAuthenticator {
 	if now == nil {
 		now = time.Now
 	}
-	p := &Passwords{secrets: s, realm: realm, now: now}
-	rand.Read(p.key[:]) // never fails (crypto/rand, Go 1.24)
+	p := &PasswordAuthenticator{credentials: s, realm: realm, now: now}
+	rand.Read(p.nonceKey[:]) // never fails (crypto/rand, Go 1.24)
 	return p
 }
 
 // Authenticate reads the Authorization header, and challenges if it is missing or wrong.
-func (p *Passwords) Authenticate(answer http.Header, r *http.Request) (ident.AccountID, error) {
+func (p *PasswordAuthenticator) Authenticate(respHeader http.Header, r *http.Request) (ident.AccountID, error) {
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	byDigest, stale := strings.EqualFold(scheme, "Digest"), false
 	if name, password, ok := r.BasicAuth(); ok {
-		if id, err := p.secrets.CheckPassword(r.Context(), name, password); !errors.Is(err, account.ErrWrong) && !errors.Is(err, raftnode.ErrNoCircle) {
+		if id, err := p.credentials.CheckPassword(r.Context(), name, password); !errors.Is(err, account.ErrWrongCredentials) && !errors.Is(err, raftnode.ErrNoCircle) {
 			return id, err
 		}
 	} else if byDigest {
 		var id ident.AccountID
-		if id, ok, stale = p.digest(r, parseParams(rest)); ok {
+		if id, ok, stale = p.verifyDigest(r, parseAuthParams(rest)); ok {
 			return id, nil
 		}
 	}
-	if byDigest || offersDigest(r) {
-		answer.Add("WWW-Authenticate", p.challenge(stale))
+	if byDigest || shouldOfferDigest(r) {
+		respHeader.Add("WWW-Authenticate", p.digestChallenge(stale))
 	}
-	answer.Add("WWW-Authenticate", `Basic realm="`+p.realm+`", charset="UTF-8"`)
-	return "", account.ErrWrong
+	respHeader.Add("WWW-Authenticate", `Basic realm="`+p.realm+`", charset="UTF-8"`)
+	return "", account.ErrWrongCredentials
 }
 
-// Refuse answers for an error of Authenticate; login is the key of the words for a wrong
+// WriteAuthError answers for an error of Authenticate; login is the key of the words for a wrong
 // password. Only that is 401, at which programs forget the password that they have.
-func Refuse(w http.ResponseWriter, in *i18n.Words, err error, login string) {
-	switch wait, _ := account.MustWait(err); {
-	case errors.Is(err, account.ErrWrong):
-		http.Error(w, in.Say(login), http.StatusUnauthorized)
-	case account.RetryAfter(w.Header(), err):
-		http.Error(w, in.Say("dav.wait", "wait", in.Wait(wait)), http.StatusTooManyRequests)
+func WriteAuthError(w http.ResponseWriter, translator *i18n.Translator, err error, wrongPasswordKey string) {
+	switch wait, _ := account.RetryDelay(err); {
+	case errors.Is(err, account.ErrWrongCredentials):
+		http.Error(w, translator.Translate(wrongPasswordKey), http.StatusUnauthorized)
+	case account.SetRetryAfter(w.Header(), err):
+		http.Error(w, translator.Translate("dav.wait", "wait", translator.FormatWaitTime(wait)), http.StatusTooManyRequests)
 	default:
 		w.Header().Set("Retry-After", "30")
-		http.Error(w, in.Say("dav.unchecked"), http.StatusServiceUnavailable)
+		http.Error(w, translator.Translate("dav.unchecked"), http.StatusServiceUnavailable)
 	}
 }
 
-// challenge asks for Digest; stale means that only the nonce was wrong.
-func (p *Passwords) challenge(stale bool) string {
-	challenge := `Digest realm="` + p.realm + `", qop="auth", algorithm=MD5, nonce="` + p.nonce(p.now()) + `"`
+// digestChallenge asks for Digest; stale means that only the nonce was wrong.
+func (p *PasswordAuthenticator) digestChallenge(stale bool) string {
+	challenge := `Digest realm="` + p.realm + `", qop="auth", algorithm=MD5, nonce="` + p.newNonce(p.now()) + `"`
 	if stale {
 		challenge += ", stale=true"
 	}
 	return challenge
 }
 
-// offersDigest reports whether a program may log in by Digest. Whoever is offered both
+// shouldOfferDigest reports whether a program may log in by Digest. Whoever is offered both
 // takes it, but it knows only the passwords that were made for programs: a file manager
 // would refuse the one by which its person logs in everywhere else. So it is offered to
 // Windows, which takes nothing else over plain http, and to tools that are told what to use.
-func offersDigest(r *http.Request) bool {
+func shouldOfferDigest(r *http.Request) bool {
 	agent := strings.ToLower(r.UserAgent())
 	if strings.HasPrefix(agent, "microsoft") {
 		return r.TLS == nil
@@ -118,21 +118,21 @@ func offersDigest(r *http.Request) bool {
 	}, func(tool string) bool { return strings.HasPrefix(agent, tool) })
 }
 
-// digest judges a Digest header; stale means that all was right but the nonce is too old.
-func (p *Passwords) digest(r *http.Request, d map[string]string) (id ident.AccountID, ok, stale bool) {
-	alg := d["algorithm"]
-	if d["realm"] != p.realm || d["qop"] != "auth" || alg != "" && !strings.EqualFold(alg, "MD5") || !p.sameTarget(r, d["uri"]) {
+// verifyDigest judges a Digest header; stale means that all was right but the nonce is too old.
+func (p *PasswordAuthenticator) verifyDigest(r *http.Request, params map[string]string) (id ident.AccountID, ok, stale bool) {
+	alg := params["algorithm"]
+	if params["realm"] != p.realm || params["qop"] != "auth" || alg != "" && !strings.EqualFold(alg, "MD5") || !p.matchesRequestURI(r, params["uri"]) {
 		return "", false, false
 	}
-	made, ours := p.nonceTime(d["nonce"])
-	if !ours {
+	issued, valid := p.nonceIssueTime(params["nonce"])
+	if !valid {
 		return "", false, true
 	}
-	ha2 := md5hex(r.Method + ":" + d["uri"])
-	for ha1, id := range p.digests(r.Context(), d["username"]) {
-		want := md5hex(strings.Join([]string{ha1, d["nonce"], d["nc"], d["cnonce"], "auth", ha2}, ":"))
-		if subtle.ConstantTimeCompare([]byte(want), []byte(d["response"])) == 1 {
-			if age := p.now().Sub(made); age > nonceLife || age < -time.Minute {
+	ha2 := md5hex(r.Method + ":" + params["uri"])
+	for ha1, id := range p.digestSecrets(r.Context(), params["username"]) {
+		want := md5hex(strings.Join([]string{ha1, params["nonce"], params["nc"], params["cnonce"], "auth", ha2}, ":"))
+		if subtle.ConstantTimeCompare([]byte(want), []byte(params["response"])) == 1 {
+			if age := p.now().Sub(issued); age > nonceLifetime || age < -time.Minute {
 				return "", false, true
 			}
 			return id, true, false
@@ -141,29 +141,29 @@ func (p *Passwords) digest(r *http.Request, d map[string]string) (id ident.Accou
 	return "", false, false
 }
 
-// namesakes is Secrets in which a name may also stand for people who have another one by now.
-type namesakes interface{ Namesakes(name string) []string }
+// formerNameResolver is Secrets in which a name may also stand for people who have another one by now.
+type formerNameResolver interface{ RenamedLogins(name string) []string }
 
-var _ namesakes = (*account.Accounts)(nil)
+var _ formerNameResolver = (*account.Authenticator)(nil)
 
-// digests returns whose each secret is that a name may come with.
-func (p *Passwords) digests(ctx context.Context, name string) map[string]ident.AccountID {
-	logins, whose := []string{name}, map[string]ident.AccountID{}
-	if s, ok := p.secrets.(namesakes); ok {
-		logins = append(logins, s.Namesakes(name)...)
+// digestSecrets returns whose each secret is that a name may come with.
+func (p *PasswordAuthenticator) digestSecrets(ctx context.Context, name string) map[string]ident.AccountID {
+	logins, accountByHA1 := []string{name}, map[string]ident.AccountID{}
+	if s, ok := p.credentials.(formerNameResolver); ok {
+		logins = append(logins, s.RenamedLogins(name)...)
 	}
 	for _, login := range logins {
-		id, secrets := p.secrets.Digests(ctx, login, p.realm)
+		id, secrets := p.credentials.DigestHashes(ctx, login, p.realm)
 		for _, ha1 := range secrets {
-			whose[ha1] = id
+			accountByHA1[ha1] = id
 		}
 	}
-	return whose
+	return accountByHA1
 }
 
-// sameTarget reports whether the signed target is that of the request; a client
+// matchesRequestURI reports whether the signed target is that of the request; a client
 // may have signed the absolute form.
-func (p *Passwords) sameTarget(r *http.Request, uri string) bool {
+func (p *PasswordAuthenticator) matchesRequestURI(r *http.Request, uri string) bool {
 	if i := strings.Index(uri, "://"); i > 0 {
 		if j := strings.IndexByte(uri[i+3:], '/'); j >= 0 {
 			uri = uri[i+3+j:]
@@ -172,21 +172,21 @@ func (p *Passwords) sameTarget(r *http.Request, uri string) bool {
 	return uri != "" && uri == r.URL.RequestURI() || uri == r.RequestURI
 }
 
-// nonce returns time ‖ HMAC(time): whoever shows it got it from us, at that time.
-func (p *Passwords) nonce(t time.Time) string {
+// newNonce returns time ‖ HMAC(time): whoever shows it got it from us, at that time.
+func (p *PasswordAuthenticator) newNonce(t time.Time) string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(t.UnixMilli()))
-	return base64.RawURLEncoding.EncodeToString(append(b, p.mac(b)...))
+	return base64.RawURLEncoding.EncodeToString(append(b, p.nonceMAC(b)...))
 }
 
-func (p *Passwords) mac(b []byte) []byte {
-	m := hmac.New(sha256.New, p.key[:])
+func (p *PasswordAuthenticator) nonceMAC(b []byte) []byte {
+	m := hmac.New(sha256.New, p.nonceKey[:])
 	m.Write(b)
 	return m.Sum(nil)[:16]
 }
 
-func (p *Passwords) nonceTime(nonce string) (time.Time, bool) {
+func (p *PasswordAuthenticator) nonceIssueTime(nonce string) (time.Time, bool) {
 	b, err := base64.RawURLEncoding.DecodeString(nonce)
-	if err != nil || len(b) != 24 || !hmac.Equal(b[8:], p.mac(b[:8])) {
+	if err != nil || len(b) != 24 || !hmac.Equal(b[8:], p.nonceMAC(b[:8])) {
 		return time.Time{}, false
 	}
 	return time.UnixMilli(int64(binary.BigEndian.Uint64(b))), true
@@ -197,20 +197,20 @@ func md5hex(s string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// maxParams bounds the parameters of one header.
-const maxParams = 32
+// maxAuthParams bounds the parameters of one header.
+const maxAuthParams = 32
 
-// parseParams reads name=value, name="value" pairs with commas between (RFC 9110 §11.2).
+// parseAuthParams reads name=value, name="value" pairs with commas between (RFC 9110 §11.2).
 // What does not follow the grammar ends the reading.
-func parseParams(s string) map[string]string {
+func parseAuthParams(s string) map[string]string {
 	params := map[string]string{}
-	for len(params) < maxParams {
+	for len(params) < maxAuthParams {
 		s = strings.TrimLeft(s, " \t,")
 		name, rest, ok := strings.Cut(s, "=")
 		if !ok {
 			break
 		}
-		value, rest, ok := paramValue(strings.TrimLeft(rest, " \t"))
+		value, rest, ok := parseParamValue(strings.TrimLeft(rest, " \t"))
 		if !ok {
 			break
 		}
@@ -220,8 +220,8 @@ func parseParams(s string) map[string]string {
 	return params
 }
 
-// paramValue reads a token or a quoted string.
-func paramValue(s string) (value, rest string, ok bool) {
+// parseParamValue reads a token or a quoted string.
+func parseParamValue(s string) (value, rest string, ok bool) {
 	if !strings.HasPrefix(s, `"`) {
 		i := strings.IndexAny(s, ", \t")
 		if i < 0 {

@@ -26,22 +26,22 @@ const (
 	testAccount  = ident.AccountID("00000000000000aa")
 )
 
-// fakeSecrets knows one account.
-type fakeSecrets struct{}
+// fakeCredentials knows one account.
+type fakeCredentials struct{}
 
-func (fakeSecrets) CheckPassword(_ context.Context, name, password string) (ident.AccountID, error) {
-	return verdict(name == testName && password == testPassword)
+func (fakeCredentials) CheckPassword(_ context.Context, name, password string) (ident.AccountID, error) {
+	return passwordCheckResult(name == testName && password == testPassword)
 }
 
-func (fakeSecrets) Digests(_ context.Context, name, realm string) (ident.AccountID, []string) {
+func (fakeCredentials) DigestHashes(_ context.Context, name, realm string) (ident.AccountID, []string) {
 	if name != testName {
 		return "", nil
 	}
 	return testAccount, []string{md5hex(name + ":" + realm + ":an older device"), md5hex(name + ":" + realm + ":" + testPassword)}
 }
 
-// digestRequest returns a request signed as RFC 7616 says, and the header's fields.
-func digestRequest(method, uri, nonce, password string) *http.Request {
+// newDigestRequest returns a request signed as RFC 7616 says, and the header's fields.
+func newDigestRequest(method, uri, nonce, password string) *http.Request {
 	r := httptest.NewRequest(method, uri, nil)
 	response := md5hex(strings.Join([]string{
 		md5hex(testName + ":" + testRealm + ":" + password), nonce, "00000001", "c", "auth", md5hex(method + ":" + uri)}, ":"))
@@ -50,44 +50,46 @@ func digestRequest(method, uri, nonce, password string) *http.Request {
 	return r
 }
 
-func TestBasic(t *testing.T) {
-	p := NewPasswords(fakeSecrets{}, testRealm, nil)
+func TestAuthenticate_Basic(t *testing.T) {
+	p := NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil)
 	for password, want := range map[string]bool{testPassword: true, "wrong": false, "": false} {
 		r := httptest.NewRequest("GET", "/dav/", nil)
 		r.SetBasicAuth(testName, password)
-		head := http.Header{}
-		id, ok := letIn(p.Authenticate(head, r))
+		header := http.Header{}
+		id, ok := authResult(p.Authenticate(header, r))
 		if ok != want || ok && id != testAccount {
 			t.Errorf("%q: got %v, %v", password, id, ok)
 		}
-		if challenged := len(head.Values("WWW-Authenticate")) == 2; challenged == want {
-			t.Errorf("%q: challenges %v", password, head)
+		if challenged := len(header.Values("WWW-Authenticate")) == 2; challenged == want {
+			t.Errorf("%q: challenges %v", password, header)
 		}
 	}
 }
 
-// hashed is the record of one password, judged as the circle does.
-type hashed struct {
+// hashedCredentials is the record of one password, judged as the circle does.
+type hashedCredentials struct {
 	*account.Hasher
 	record []byte
 }
 
-func (h hashed) CheckPassword(ctx context.Context, _, password string) (ident.AccountID, error) {
-	ok, err := h.Check(ctx, h.record, password)
-	return verdict(ok && err == nil)
+func (h hashedCredentials) CheckPassword(ctx context.Context, _, password string) (ident.AccountID, error) {
+	ok, err := h.VerifyPassword(ctx, h.record, password)
+	return passwordCheckResult(ok && err == nil)
 }
 
-func (hashed) Digests(context.Context, string, string) (ident.AccountID, []string) { return "", nil }
+func (hashedCredentials) DigestHashes(context.Context, string, string) (ident.AccountID, []string) {
+	return "", nil
+}
 
-// TestPasswordsInOldBytes: a program that is older than UTF-8 in passwords is let in, whichever
+// TestAuthenticate_AcceptsLegacyEncodings: a program that is older than UTF-8 in passwords is let in, whichever
 // coding its system has: few bytes do not tell which, so all are tried.
-func TestPasswordsInOldBytes(t *testing.T) {
-	h := account.NewHasher(account.Cost{Passes: 1, Memory: 64})
+func TestAuthenticate_AcceptsLegacyEncodings(t *testing.T) {
+	h := account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})
 	for password, system := range map[string]encoding.Encoding{
 		"drei schöne Hühner": charmap.Windows1252, "zażółć gęślą": charmap.Windows1250, "красная курица": charmap.Windows1251, "drei schöne Eier": charmap.Macintosh,
 		"红母鸡的密码是这个": simplifiedchinese.GBK,
 	} {
-		record, err := h.Password(t.Context(), password)
+		record, err := h.HashPassword(t.Context(), password)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,24 +97,24 @@ func TestPasswordsInOldBytes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := NewPasswords(hashed{h, record}, testRealm, nil)
+		p := NewPasswordAuthenticator(hashedCredentials{h, record}, testRealm, nil)
 		for sent, want := range map[string]bool{password: true, old: true, old + "x": false} {
 			r := httptest.NewRequest("GET", "/dav/", nil)
 			r.SetBasicAuth(testName, sent)
-			if _, ok := letIn(p.Authenticate(http.Header{}, r)); ok != want {
+			if _, ok := authResult(p.Authenticate(http.Header{}, r)); ok != want {
 				t.Errorf("%q, sent as %q: let in %v", password, sent, ok)
 			}
 		}
 	}
 }
 
-// TestWhoIsOfferedDigest: file managers take it when they can, and it knows only the
+// TestAuthenticate_OffersDigestByUserAgent: file managers take it when they can, and it knows only the
 // passwords of programs; Windows takes nothing else over plain http.
-func TestWhoIsOfferedDigest(t *testing.T) {
-	p := NewPasswords(fakeSecrets{}, testRealm, nil)
+func TestAuthenticate_OffersDigestByUserAgent(t *testing.T) {
+	p := NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil)
 	for _, x := range []struct {
-		agent       string
-		plain, safe bool
+		agent               string
+		overHTTP, overHTTPS bool
 	}{
 		{"Microsoft-WebDAV-MiniRedir/10.0.19045", true, false},
 		{"curl/7.88.1", true, true},
@@ -121,11 +123,11 @@ func TestWhoIsOfferedDigest(t *testing.T) {
 		{"WebDAVFS/3.0.0 (03008000) Darwin/22.1.0 (x86_64)", false, false},
 		{"Mozilla/5.0 (X11; Linux x86_64) KIO/5.103 dolphin/22.12.3", false, false},
 	} {
-		for url, want := range map[string]bool{"http://box/dav/": x.plain, "https://box/dav/": x.safe} {
-			r, head := httptest.NewRequest("PROPFIND", url, nil), http.Header{}
+		for url, want := range map[string]bool{"http://box/dav/": x.overHTTP, "https://box/dav/": x.overHTTPS} {
+			r, header := httptest.NewRequest("PROPFIND", url, nil), http.Header{}
 			r.Header.Set("User-Agent", x.agent)
-			p.Authenticate(head, r)
-			all := head.Values("WWW-Authenticate")
+			p.Authenticate(header, r)
+			all := header.Values("WWW-Authenticate")
 			if got := strings.HasPrefix(all[0], "Digest "); got != want || !strings.HasPrefix(all[len(all)-1], "Basic ") {
 				t.Errorf("%s at %s: got %q", x.agent, url, all)
 			}
@@ -133,31 +135,31 @@ func TestWhoIsOfferedDigest(t *testing.T) {
 	}
 }
 
-func TestDigest(t *testing.T) {
+func TestAuthenticate_Digest(t *testing.T) {
 	now := time.UnixMilli(1_800_000_000_000)
-	p := NewPasswords(fakeSecrets{}, testRealm, func() time.Time { return now })
-	other := NewPasswords(fakeSecrets{}, testRealm, func() time.Time { return now })
-	otherMethod := digestRequest("GET", "/dav/x", p.nonce(now), testPassword)
+	p := NewPasswordAuthenticator(fakeCredentials{}, testRealm, func() time.Time { return now })
+	other := NewPasswordAuthenticator(fakeCredentials{}, testRealm, func() time.Time { return now })
+	otherMethod := newDigestRequest("GET", "/dav/x", p.newNonce(now), testPassword)
 	otherMethod.Method = "DELETE"
-	otherPath := digestRequest("GET", "/dav/x", p.nonce(now), testPassword)
+	otherPath := newDigestRequest("GET", "/dav/x", p.newNonce(now), testPassword)
 	otherPath.URL.Path, otherPath.RequestURI = "/dav/y", "/dav/y"
 	tests := map[string]struct {
 		r         *http.Request
 		ok, stale bool
 	}{
-		"right":            {digestRequest("PUT", "/dav/x?y=1", p.nonce(now), testPassword), true, false},
-		"wrong password":   {digestRequest("PUT", "/dav/x", p.nonce(now), "wrong"), false, false},
-		"old nonce":        {digestRequest("PUT", "/dav/x", p.nonce(now.Add(-time.Hour)), testPassword), false, true},
-		"old and wrong":    {digestRequest("PUT", "/dav/x", p.nonce(now.Add(-time.Hour)), "wrong"), false, false},
-		"before a restart": {digestRequest("PUT", "/dav/x", other.nonce(now), testPassword), false, true},
+		"right":            {newDigestRequest("PUT", "/dav/x?y=1", p.newNonce(now), testPassword), true, false},
+		"wrong password":   {newDigestRequest("PUT", "/dav/x", p.newNonce(now), "wrong"), false, false},
+		"old nonce":        {newDigestRequest("PUT", "/dav/x", p.newNonce(now.Add(-time.Hour)), testPassword), false, true},
+		"old and wrong":    {newDigestRequest("PUT", "/dav/x", p.newNonce(now.Add(-time.Hour)), "wrong"), false, false},
+		"before a restart": {newDigestRequest("PUT", "/dav/x", other.newNonce(now), testPassword), false, true},
 		"other method":     {otherMethod, false, false},
 		"other path":       {otherPath, false, false},
 		"nothing":          {httptest.NewRequest("GET", "/dav/x", nil), false, false},
 	}
 	for name, c := range tests {
-		head := http.Header{}
-		id, ok := letIn(p.Authenticate(head, c.r))
-		stale := strings.Contains(head.Get("WWW-Authenticate"), "stale=true")
+		header := http.Header{}
+		id, ok := authResult(p.Authenticate(header, c.r))
+		stale := strings.Contains(header.Get("WWW-Authenticate"), "stale=true")
 		if ok != c.ok || stale != c.stale || ok != (id == testAccount) {
 			t.Errorf("%s: got %q, %v, stale %v", name, id, ok, stale)
 		}
@@ -165,7 +167,7 @@ func TestDigest(t *testing.T) {
 }
 
 // The values are those of RFC 7616 §3.9.1.
-func TestDigestArithmeticIsThatOfTheRFC(t *testing.T) {
+func TestDigest_MatchesRFCExample(t *testing.T) {
 	ha1 := md5hex("Mufasa:http-auth@example.org:Circle of Life")
 	ha2 := md5hex("GET:/dir/index.html")
 	got := md5hex(ha1 + ":7ypf/xlj9XXwfDPEoM4URrv/xwf94BcCAzFZH4GiTo0v:00000001:f2/wE4q74E6zIJEtWaHKaf5wv/H5QzzpXusqGemxURZJ:auth:" + ha2)
@@ -174,8 +176,8 @@ func TestDigestArithmeticIsThatOfTheRFC(t *testing.T) {
 	}
 }
 
-func TestParseParams(t *testing.T) {
-	got := parseParams(` username="a \"b\"", uri = "/x,y" ,nc=0001,qop=auth`)
+func TestParseAuthParams(t *testing.T) {
+	got := parseAuthParams(` username="a \"b\"", uri = "/x,y" ,nc=0001,qop=auth`)
 	want := map[string]string{"username": `a "b"`, "uri": "/x,y", "nc": "0001", "qop": "auth"}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
@@ -185,41 +187,41 @@ func TestParseParams(t *testing.T) {
 func FuzzParseParams(f *testing.F) {
 	f.Add(`username="a", nc=1`)
 	f.Fuzz(func(t *testing.T, s string) {
-		if n := len(parseParams(s)); n > maxParams {
+		if n := len(parseAuthParams(s)); n > maxAuthParams {
 			t.Errorf("%d parameters", n)
 		}
 	})
 }
 
-func letIn(id ident.AccountID, err error) (ident.AccountID, bool) { return id, err == nil }
+func authResult(id ident.AccountID, err error) (ident.AccountID, bool) { return id, err == nil }
 
-func verdict(right bool) (ident.AccountID, error) {
-	if !right {
-		return "", account.ErrWrong
+func passwordCheckResult(correct bool) (ident.AccountID, error) {
+	if !correct {
+		return "", account.ErrWrongCredentials
 	}
 	return testAccount, nil
 }
 
-// unchecked looks at no password.
-type unchecked struct {
-	fakeSecrets
+// failingCredentials looks at no password.
+type failingCredentials struct {
+	fakeCredentials
 	err error
 }
 
-func (u unchecked) CheckPassword(context.Context, string, string) (ident.AccountID, error) {
+func (u failingCredentials) CheckPassword(context.Context, string, string) (ident.AccountID, error) {
 	return "", u.err
 }
 
-func TestOnlyAWrongPasswordIsCalledWrong(t *testing.T) {
+func TestHandler_Returns401OnlyForWrongPassword(t *testing.T) {
 	for err, want := range map[error]string{
-		&account.SlowError{Wait: 1500 * time.Millisecond}: "429 2 false",
-		account.ErrBusy:   "429 5 false",
-		account.ErrRecord: "503 30 false",
-		account.ErrWrong:  "401  true",
+		&account.ThrottledError{Wait: 1500 * time.Millisecond}: "429 2 false",
+		account.ErrHasherBusy:       "429 5 false",
+		account.ErrInvalidRecord:    "503 30 false",
+		account.ErrWrongCredentials: "401  true",
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("PROPFIND", "/dav/", nil)
 		r.SetBasicAuth(testName, testPassword)
-		New(Config{Auth: NewPasswords(unchecked{err: err}, testRealm, nil)}).ServeHTTP(w, r)
+		NewHandler(Config{Auth: NewPasswordAuthenticator(failingCredentials{err: err}, testRealm, nil)}).ServeHTTP(w, r)
 		if got := fmt.Sprint(w.Code, " ", w.Header().Get("Retry-After"), " ", w.Header().Get("WWW-Authenticate") != ""); got != want {
 			t.Errorf("%v: got %q, want %q", err, got, want)
 		}

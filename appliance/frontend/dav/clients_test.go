@@ -19,8 +19,8 @@ import (
 	"redhen/provision/testtier"
 )
 
-// run runs a program in an empty home directory, and returns what it prints.
-func run(t *testing.T, stdin, name string, args ...string) (string, error) {
+// runCommand runs a program in an empty home directory, and returns what it prints.
+func runCommand(t *testing.T, stdin, name string, args ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -32,17 +32,17 @@ func run(t *testing.T, stdin, name string, args ...string) (string, error) {
 	return string(out), err
 }
 
-// litmusGoals returns the suites of litmus, how many of its tests have to pass, and
+// litmusExpectations returns the suites of litmus, how many of its tests have to pass, and
 // how many it runs. The missing one wants a shared lock; we have none, and say 501.
-func litmusGoals() map[string][2]int {
+func litmusExpectations() map[string][2]int {
 	return map[string][2]int{"basic": {16, 16}, "copymove": {13, 13}, "props": {30, 30}, "locks": {33, 34}, "http": {4, 4}}
 }
 
 func TestLitmus(t *testing.T) {
-	litmus := testtier.Tool(t, "litmus")
-	d := openDoor(t)
-	out, _ := run(t, "", litmus, "-k", d.url+"/", testName, testPassword)
-	goals, seen := litmusGoals(), 0
+	litmus := testtier.RequireTool(t, "litmus")
+	d := newTestServer(t)
+	out, _ := runCommand(t, "", litmus, "-k", d.url+"/", testName, testPassword)
+	goals, seen := litmusExpectations(), 0
 	summary := regexp.MustCompile("summary for `(\\w+)': of (\\d+) tests run: (\\d+) passed")
 	for _, m := range summary.FindAllStringSubmatch(out, -1) {
 		ran, _ := strconv.Atoi(m[2])
@@ -63,9 +63,9 @@ func TestLitmus(t *testing.T) {
 }
 
 // rclone returns the arguments that make "box:" our server.
-func rcloneArgs(t *testing.T, rclone string, d *door, args ...string) []string {
+func rcloneArgs(t *testing.T, rclone string, d *testServer, args ...string) []string {
 	t.Helper()
-	obscured, err := run(t, testPassword, rclone, "obscure", "-")
+	obscured, err := runCommand(t, testPassword, rclone, "obscure", "-")
 	if err != nil {
 		t.Fatal(obscured, err)
 	}
@@ -73,7 +73,7 @@ func rcloneArgs(t *testing.T, rclone string, d *door, args ...string) []string {
 		"--webdav-pass", strings.TrimSpace(obscured))
 }
 
-func writeTree(t *testing.T, dir string) {
+func writeTestTree(t *testing.T, dir string) {
 	t.Helper()
 	big := make([]byte, 3<<20+12345)
 	rand.Read(big)
@@ -97,13 +97,13 @@ func writeTree(t *testing.T, dir string) {
 }
 
 func TestRclone(t *testing.T) {
-	rclone := testtier.Tool(t, "rclone")
-	d := openDoor(t)
+	rclone := testtier.RequireTool(t, "rclone")
+	d := newTestServer(t)
 	src, back := t.TempDir(), t.TempDir()
-	writeTree(t, src)
+	writeTestTree(t, src)
 	rcl := func(args ...string) string {
 		t.Helper()
-		out, err := run(t, "", rclone, rcloneArgs(t, rclone, d, args...)...)
+		out, err := runCommand(t, "", rclone, rcloneArgs(t, rclone, d, args...)...)
 		if err != nil {
 			t.Fatalf("rclone %v: %v\n%s", args, err, out)
 		}
@@ -111,14 +111,14 @@ func TestRclone(t *testing.T) {
 	}
 	rcl("sync", src, ":webdav:backup")
 	rcl("check", "--download", src, ":webdav:backup")
-	uploads := d.store.Uploads()
+	uploads := d.store.UploadCount()
 	rcl("sync", src, ":webdav:backup") // times are kept: nothing is sent again
-	if n := d.store.Uploads() - uploads; n != 0 {
+	if n := d.store.UploadCount() - uploads; n != 0 {
 		t.Errorf("%d files were sent again", n)
 	}
 	rcl("moveto", ":webdav:backup/many", ":webdav:backup/moved")
 	rcl("copyto", ":webdav:backup/big.bin", ":webdav:backup/big copy.bin")
-	if n := d.store.Uploads() - uploads; n != 0 {
+	if n := d.store.UploadCount() - uploads; n != 0 {
 		t.Errorf("%d files were sent to move and copy", n)
 	}
 	rcl("sync", ":webdav:backup", back)
@@ -130,12 +130,12 @@ func TestRclone(t *testing.T) {
 		}
 	}
 	rcl("purge", ":webdav:backup")
-	d.want(404, "PROPFIND", "/backup", "", "Depth: 0")
+	d.expectStatus(404, "PROPFIND", "/backup", "", "Depth: 0")
 }
 
 func TestCadaver(t *testing.T) {
-	cadaver := testtier.Tool(t, "cadaver")
-	d := openDoor(t)
+	cadaver := testtier.RequireTool(t, "cadaver")
+	d := newTestServer(t)
 	file := filepath.Join(t.TempDir(), "hen.txt")
 	if err := os.WriteFile(file, []byte("cluck"), 0o600); err != nil {
 		t.Fatal(err)
@@ -156,14 +156,14 @@ func TestCadaver(t *testing.T) {
 	if !strings.Contains(string(out), "red") {
 		t.Errorf("the property is not shown:\n%s", out)
 	}
-	d.wantBody("/coop/three.txt", "cluck")
-	d.want(404, "GET", "/coop/hen.txt", "")
+	d.expectBody("/coop/three.txt", "cluck")
+	d.expectStatus(404, "GET", "/coop/hen.txt", "")
 }
 
 // Windows and others log in by Digest; curl stands for them here.
 func TestCurlWithDigest(t *testing.T) {
-	curl := testtier.Tool(t, "curl")
-	d := openDoor(t)
+	curl := testtier.RequireTool(t, "curl")
+	d := newTestServer(t)
 	file := filepath.Join(t.TempDir(), "f")
 	if err := os.WriteFile(file, bytes.Repeat([]byte("0123456789abcdef"), 2<<16), 0o600); err != nil {
 		t.Fatal(err)
@@ -171,7 +171,7 @@ func TestCurlWithDigest(t *testing.T) {
 	do := func(password string, args ...string) string {
 		t.Helper()
 		args = append([]string{"-sS", "--digest", "-u", testName + ":" + password, "-o", "/dev/null", "-w", "%{http_code}"}, args...)
-		out, err := run(t, "", curl, args...)
+		out, err := runCommand(t, "", curl, args...)
 		if err != nil {
 			t.Fatal(out, err)
 		}

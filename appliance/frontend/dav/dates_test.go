@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-func setProp(ns, name, value string) string {
+func proppatchBody(ns, name, value string) string {
 	return `<?xml version="1.0"?><D:propertyupdate xmlns:D="DAV:" xmlns:Z="` + ns + `"><D:set><D:prop><Z:` + name + `>` + value +
 		`</Z:` + name + `></D:prop></D:set></D:propertyupdate>`
 }
 
-// TestProgramsSetTimes in all their ways: Last-Modified says it, and the version stays.
-func TestProgramsSetTimes(t *testing.T) {
+// TestProppatch_SetsModTime in all their ways: Last-Modified says it, and the version stays.
+func TestProppatch_SetsModTime(t *testing.T) {
 	const want = "Tue, 06 Nov 2018 11:07:03 GMT"
-	d := openDoor(t)
+	d := newTestServer(t)
 	for _, x := range []struct{ ns, name, value, want string }{
-		{microsoft, "Win32LastModifiedTime", want, want},
+		{namespaceMicrosoft, "Win32LastModifiedTime", want, want},
 		{"DAV:", "lastmodified", want, want},
 		{"DAV:", "getlastmodified", want, want},
 		{"DAV:", "lastmodified", "1541502423", want},
@@ -24,71 +24,71 @@ func TestProgramsSetTimes(t *testing.T) {
 		{"DAV:", "getlastmodified", "2018-11-06T11:07:03Z", want},
 		{"DAV:", "getlastmodified", "2018-11-06T12:07:03.5+01:00", want},
 		{"DAV:", "getlastmodified", "Tue, 6 Nov 2018 12:07:03 +0100", want},
-		{microsoft, "Win32LastModifiedTime", "Mon, 21 Jul 1969 02:56:15 GMT", "Mon, 21 Jul 1969 02:56:15 GMT"},
+		{namespaceMicrosoft, "Win32LastModifiedTime", "Mon, 21 Jul 1969 02:56:15 GMT", "Mon, 21 Jul 1969 02:56:15 GMT"},
 		{"DAV:", "lastmodified", "-14159025", "Mon, 21 Jul 1969 02:56:15 GMT"},
 		{"DAV:", "lastmodified", "0", "Thu, 01 Jan 1970 00:00:00 GMT"},
 		{"DAV:", "getlastmodified", "Fri, 31 Dec 2160 23:59:59 GMT", "Wed, 31 Dec 2160 23:59:59 GMT"},
-		{microsoft, "Win32LastModifiedTime", "Mon, 01 Jan 1601 00:00:00 GMT", "Mon, 01 Jan 1601 00:00:00 GMT"},
+		{namespaceMicrosoft, "Win32LastModifiedTime", "Mon, 01 Jan 1601 00:00:00 GMT", "Mon, 01 Jan 1601 00:00:00 GMT"},
 	} {
-		tag := d.do("PUT", "/a", "x").head.Get("ETag")
-		a := d.want(207, "PROPPATCH", "/a", setProp(x.ns, x.name, x.value))
+		tag := d.doRequest("PUT", "/a", "x").header.Get("ETag")
+		a := d.expectStatus(207, "PROPPATCH", "/a", proppatchBody(x.ns, x.name, x.value))
 		if !strings.Contains(a.body, "200 OK") || !strings.Contains(a.body, x.name) {
 			t.Errorf("%s %s: got %s", x.name, x.value, a.body)
 		}
-		head := d.do("HEAD", "/a", "").head
+		head := d.doRequest("HEAD", "/a", "").header
 		if head.Get("Last-Modified") != x.want || head.Get("ETag") != tag {
 			t.Errorf("%s %s: the file is of %s, want %s; version %s, was %s", x.name, x.value, head.Get("Last-Modified"), x.want, head.Get("ETag"), tag)
 		}
-		if a := d.do("PROPFIND", "/a", "", "Depth: 0"); !strings.Contains(a.body, ">"+x.want+"</D:getlastmodified>") {
+		if a := d.doRequest("PROPFIND", "/a", "", "Depth: 0"); !strings.Contains(a.body, ">"+x.want+"</D:getlastmodified>") {
 			t.Errorf("%s %s: listed as %s", x.name, x.value, a.body)
 		}
 	}
 }
 
-// TestOnlyWhatIsKeptIsAnsweredAsKept: one time that is none refuses the whole request.
-func TestOnlyWhatIsKeptIsAnsweredAsKept(t *testing.T) {
-	d := openDoor(t)
-	d.want(201, "PUT", "/a", "x", "X-OC-Mtime: 1000000000")
+// TestProppatch_InvalidTimeFailsWholeRequest: one time that is none refuses the whole request.
+func TestProppatch_InvalidTimeFailsWholeRequest(t *testing.T) {
+	d := newTestServer(t)
+	d.expectStatus(201, "PUT", "/a", "x", "X-OC-Mtime: 1000000000")
 	for _, value := range []string{"yesterday", "", "Tue, 99 Nov 2018 11:07:03 GMT", "99999999999999", "NaN"} {
 		for _, name := range []string{"lastmodified", "getlastmodified", "creationdate"} {
-			a := d.want(207, "PROPPATCH", "/a", strings.Replace(setProp("DAV:", name, value), "<D:prop>", "<D:prop><Z:other>1</Z:other>", 1))
+			a := d.expectStatus(207, "PROPPATCH", "/a", strings.Replace(proppatchBody("DAV:", name, value), "<D:prop>", "<D:prop><Z:other>1</Z:other>", 1))
 			if strings.Contains(a.body, "200 OK") || !strings.Contains(a.body, "409") || !strings.Contains(a.body, "424") {
 				t.Errorf("%s %q: got %s", name, value, a.body)
 			}
 		}
 	}
-	if got := d.do("HEAD", "/a", "").head.Get("Last-Modified"); got != "Sun, 09 Sep 2001 01:46:40 GMT" {
+	if got := d.doRequest("HEAD", "/a", "").header.Get("Last-Modified"); got != "Sun, 09 Sep 2001 01:46:40 GMT" {
 		t.Errorf("got %s", got)
 	}
 }
 
-// TestATimeBelongsToItsBytes: who writes the file anew gives it a new time, also when
+// TestPut_ReplacesPreviouslySetTime: who writes the file anew gives it a new time, also when
 // an odd one was set before, and a program that reads it by another name sees that.
-func TestATimeBelongsToItsBytes(t *testing.T) {
-	d := openDoor(t)
-	d.want(201, "PUT", "/a", "x", "X-OC-Mtime: -100")
-	if got := d.do("HEAD", "/a", "").head.Get("Last-Modified"); got != "Wed, 31 Dec 1969 23:58:20 GMT" {
+func TestPut_ReplacesPreviouslySetTime(t *testing.T) {
+	d := newTestServer(t)
+	d.expectStatus(201, "PUT", "/a", "x", "X-OC-Mtime: -100")
+	if got := d.doRequest("HEAD", "/a", "").header.Get("Last-Modified"); got != "Wed, 31 Dec 1969 23:58:20 GMT" {
 		t.Errorf("got %s", got)
 	}
-	d.want(207, "PROPPATCH", "/a", setProp(microsoft, "Win32LastModifiedTime", "Mon, 21 Jul 1969 02:56:15 GMT"))
-	d.want(201, "COPY", "/a", "", "Destination: "+d.url+"/b")
-	if got := d.do("HEAD", "/b", "").head.Get("Last-Modified"); got != "Mon, 21 Jul 1969 02:56:15 GMT" {
+	d.expectStatus(207, "PROPPATCH", "/a", proppatchBody(namespaceMicrosoft, "Win32LastModifiedTime", "Mon, 21 Jul 1969 02:56:15 GMT"))
+	d.expectStatus(201, "COPY", "/a", "", "Destination: "+d.url+"/b")
+	if got := d.doRequest("HEAD", "/b", "").header.Get("Last-Modified"); got != "Mon, 21 Jul 1969 02:56:15 GMT" {
 		t.Errorf("the copy is of %s", got)
 	}
-	d.want(204, "PUT", "/a", "y", "X-OC-Mtime: 1000000000")
-	a := d.want(207, "PROPFIND", "/a", "", "Depth: 0")
+	d.expectStatus(204, "PUT", "/a", "y", "X-OC-Mtime: 1000000000")
+	a := d.expectStatus(207, "PROPFIND", "/a", "", "Depth: 0")
 	if strings.Contains(a.body, "1969") || strings.Count(a.body, "Sun, 09 Sep 2001 01:46:40 GMT") != 2 {
 		t.Errorf("got %s", a.body)
 	}
 }
 
-func TestFoldersHaveTimes(t *testing.T) {
-	d := openDoor(t)
-	d.want(201, "MKCOL", "/dir", "")
+func TestProppatch_SetsFolderTimes(t *testing.T) {
+	d := newTestServer(t)
+	d.expectStatus(201, "MKCOL", "/dir", "")
 	for _, path := range []string{"/dir", "/dir/", "/"} {
-		d.want(207, "PROPPATCH", path, setProp(microsoft, "Win32LastModifiedTime", "Tue, 06 Nov 2018 11:07:03 GMT"))
-		d.want(207, "PROPPATCH", path, setProp(microsoft, "Win32CreationTime", "Mon, 05 Nov 2018 11:07:03 GMT"))
-		a := d.want(207, "PROPFIND", path, "", "Depth: 0")
+		d.expectStatus(207, "PROPPATCH", path, proppatchBody(namespaceMicrosoft, "Win32LastModifiedTime", "Tue, 06 Nov 2018 11:07:03 GMT"))
+		d.expectStatus(207, "PROPPATCH", path, proppatchBody(namespaceMicrosoft, "Win32CreationTime", "Mon, 05 Nov 2018 11:07:03 GMT"))
+		a := d.expectStatus(207, "PROPFIND", path, "", "Depth: 0")
 		if !strings.Contains(a.body, ">Tue, 06 Nov 2018 11:07:03 GMT</D:getlastmodified>") || !strings.Contains(a.body, "2018-11-05T11:07:03Z") {
 			t.Errorf("%s: got %s", path, a.body)
 		}

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// maxConditions bounds what one If header may ask.
-const maxConditions = 256
+// maxIfConditions bounds what one If header may ask.
+const maxIfConditions = 256
 
-// errBadIf says that an If header does not follow its grammar.
-var errBadIf = errors.New("dav: not a valid If header")
+// errInvalidIfHeader says that an If header does not follow its grammar.
+var errInvalidIfHeader = errors.New("dav: not a valid If header")
 
 // An ifHeader is a parsed If header (RFC 4918 §10.4): it holds when one of its
 // lists does.
@@ -23,12 +23,12 @@ type ifList struct {
 
 // An ifCondition names a lock token or an entity tag; exactly one of them.
 type ifCondition struct {
-	not         bool
-	token, etag string
+	negated         bool
+	lockToken, etag string
 }
 
-// parseIf reads an If header; an empty one asks nothing.
-func parseIf(s string) (ifHeader, error) {
+// parseIfHeader reads an If header; an empty one asks nothing.
+func parseIfHeader(s string) (ifHeader, error) {
 	var h ifHeader
 	var resource string
 	s = strings.TrimLeft(s, " \t")
@@ -36,14 +36,14 @@ func parseIf(s string) (ifHeader, error) {
 	for count := 0; s != ""; s = strings.TrimLeft(s, " \t") {
 		var ok bool
 		if s[0] == '<' && tagged {
-			if resource, s, ok = enclosed(s, '>'); !ok || resource == "" || !strings.HasPrefix(strings.TrimLeft(s, " \t"), "(") {
-				return nil, errBadIf
+			if resource, s, ok = cutEnclosed(s, '>'); !ok || resource == "" || !strings.HasPrefix(strings.TrimLeft(s, " \t"), "(") {
+				return nil, errInvalidIfHeader
 			}
 			continue
 		}
 		list, rest, ok := parseIfList(s)
-		if count += len(list.conditions); !ok || count > maxConditions {
-			return nil, errBadIf
+		if count += len(list.conditions); !ok || count > maxIfConditions {
+			return nil, errInvalidIfHeader
 		}
 		list.resource = resource
 		h, s = append(h, list), rest
@@ -64,14 +64,14 @@ func parseIfList(s string) (l ifList, rest string, ok bool) {
 		}
 		var c ifCondition
 		if len(s) > 3 && strings.EqualFold(s[:3], "not") {
-			c.not, s = true, strings.TrimLeft(s[3:], " \t")
+			c.negated, s = true, strings.TrimLeft(s[3:], " \t")
 		}
 		switch {
 		case strings.HasPrefix(s, "<"):
-			c.token, s, ok = enclosed(s, '>')
-			ok = ok && c.token != ""
+			c.lockToken, s, ok = cutEnclosed(s, '>')
+			ok = ok && c.lockToken != ""
 		case strings.HasPrefix(s, "["):
-			c.etag, s, ok = enclosed(s, ']')
+			c.etag, s, ok = cutEnclosed(s, ']')
 			ok = ok && c.etag != ""
 		default:
 			ok = false
@@ -83,8 +83,8 @@ func parseIfList(s string) (l ifList, rest string, ok bool) {
 	}
 }
 
-// enclosed returns what stands between the first byte of s and the next end.
-func enclosed(s string, end byte) (inside, rest string, ok bool) {
+// cutEnclosed returns what stands between the first byte of s and the next end.
+func cutEnclosed(s string, end byte) (inside, rest string, ok bool) {
 	i := strings.IndexByte(s, end)
 	if i < 0 {
 		return "", "", false
@@ -92,14 +92,14 @@ func enclosed(s string, end byte) (inside, rest string, ok bool) {
 	return s[1:i], s[i+1:], true
 }
 
-// tokens returns the lock tokens that the header submits. A token counts as
+// lockTokens returns the lock tokens that the header submits. A token counts as
 // submitted wherever it stands (RFC 4918 §10.4.1).
-func (h ifHeader) tokens() []string {
+func (h ifHeader) lockTokens() []string {
 	var all []string
 	for _, l := range h {
 		for _, c := range l.conditions {
-			if c.token != "" {
-				all = append(all, c.token)
+			if c.lockToken != "" {
+				all = append(all, c.lockToken)
 			}
 		}
 	}
@@ -108,13 +108,13 @@ func (h ifHeader) tokens() []string {
 
 // A resourceState is what conditions are judged against.
 type resourceState struct {
-	etag   string // with its quotes; empty: there is no such file
-	tokens []string
+	etag       string // with its quotes; empty: there is no such file
+	lockTokens []string
 }
 
-// holds judges the header. state returns what is true of a resource of the header;
+// isSatisfied judges the header. state returns what is true of a resource of the header;
 // an unknown resource has the zero state.
-func (h ifHeader) holds(state func(resource string) (resourceState, error)) (bool, error) {
+func (h ifHeader) isSatisfied(state func(resource string) (resourceState, error)) (bool, error) {
 	if len(h) == 0 {
 		return true, nil
 	}
@@ -123,20 +123,20 @@ func (h ifHeader) holds(state func(resource string) (resourceState, error)) (boo
 		if err != nil {
 			return false, err
 		}
-		if l.holds(s) {
+		if l.isSatisfied(s) {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-func (l ifList) holds(s resourceState) bool {
+func (l ifList) isSatisfied(s resourceState) bool {
 	for _, c := range l.conditions {
 		met := c.etag != "" && c.etag == s.etag
-		for _, t := range s.tokens {
-			met = met || c.token != "" && c.token == t
+		for _, t := range s.lockTokens {
+			met = met || c.lockToken != "" && c.lockToken == t
 		}
-		if met == c.not {
+		if met == c.negated {
 			return false
 		}
 	}

@@ -8,21 +8,21 @@ import (
 )
 
 // The headers are those of RFC 4918 §10.4 and of clients seen.
-func TestParseIf(t *testing.T) {
+func TestParseIfHeader(t *testing.T) {
 	const a, b = "urn:uuid:181d4fae-7d8c-11d0-a765-00a0c91e6bf2", "urn:uuid:58f202ac-22cf-11d1-b12d-002035b29092"
 	tests := map[string]ifHeader{
 		"":                         nil,
-		"(<" + a + "> [\"I am\"])": {{conditions: []ifCondition{{token: a}, {etag: `"I am"`}}}},
+		"(<" + a + "> [\"I am\"])": {{conditions: []ifCondition{{lockToken: a}, {etag: `"I am"`}}}},
 		"(<" + a + ">) (Not<" + b + ">)": {
-			{conditions: []ifCondition{{token: a}}}, {conditions: []ifCondition{{not: true, token: b}}}},
-		"(Not <" + a + "> <" + b + ">)": {{conditions: []ifCondition{{not: true, token: a}, {token: b}}}},
+			{conditions: []ifCondition{{lockToken: a}}}, {conditions: []ifCondition{{negated: true, lockToken: b}}}},
+		"(Not <" + a + "> <" + b + ">)": {{conditions: []ifCondition{{negated: true, lockToken: a}, {lockToken: b}}}},
 		"</r1> (<" + a + "> [W/\"A\"]) ([\"B\"])": {
-			{"/r1", []ifCondition{{token: a}, {etag: `W/"A"`}}}, {"/r1", []ifCondition{{etag: `"B"`}}}},
+			{"/r1", []ifCondition{{lockToken: a}, {etag: `W/"A"`}}}, {"/r1", []ifCondition{{etag: `"B"`}}}},
 		"<http://h/x>(<" + a + ">)<http://h/y>(<DAV:no-lock>)": {
-			{"http://h/x", []ifCondition{{token: a}}}, {"http://h/y", []ifCondition{{token: "DAV:no-lock"}}}},
+			{"http://h/x", []ifCondition{{lockToken: a}}}, {"http://h/y", []ifCondition{{lockToken: "DAV:no-lock"}}}},
 	}
 	for in, want := range tests {
-		got, err := parseIf(in)
+		got, err := parseIfHeader(in)
 		if err != nil {
 			t.Errorf("%s: %v", in, err)
 		}
@@ -32,23 +32,23 @@ func TestParseIf(t *testing.T) {
 	}
 }
 
-func TestParseIfRefuses(t *testing.T) {
+func TestParseIfHeader_RejectsInvalidSyntax(t *testing.T) {
 	for _, in := range []string{
 		"(", "()", "<a>", "<a> <b> (<c>)", "(<a>) <b> (<c>)", "(<a)", "([a)", "(a)", "(Not)", "(<>)", "([])", "x(<a>)",
-		"<>(<a>)", "(<a>", "(" + strings.Repeat("<a>", maxConditions+1) + ")",
+		"<>(<a>)", "(<a>", "(" + strings.Repeat("<a>", maxIfConditions+1) + ")",
 	} {
-		if h, err := parseIf(in); err == nil {
+		if h, err := parseIfHeader(in); err == nil {
 			t.Errorf("%q: accepted as %v", in, h)
 		}
 	}
 }
 
-func TestIfHeaderHolds(t *testing.T) {
+func TestIfHeader_IsSatisfied(t *testing.T) {
 	state := func(resource string) (resourceState, error) {
 		if resource == "/other" {
 			return resourceState{}, nil
 		}
-		return resourceState{etag: `"1"`, tokens: []string{"urn:a", "urn:b"}}, nil
+		return resourceState{etag: `"1"`, lockTokens: []string{"urn:a", "urn:b"}}, nil
 	}
 	for in, want := range map[string]bool{
 		``:                              true,
@@ -63,11 +63,11 @@ func TestIfHeaderHolds(t *testing.T) {
 		`</other> (<urn:a>)`:            false,
 		`</other> (Not ["1"])`:          true,
 	} {
-		h, err := parseIf(in)
+		h, err := parseIfHeader(in)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := h.holds(state); err != nil || got != want {
+		if got, err := h.isSatisfied(state); err != nil || got != want {
 			t.Errorf("%s: got %v, %v; want %v", in, got, err, want)
 		}
 	}
@@ -76,13 +76,13 @@ func TestIfHeaderHolds(t *testing.T) {
 func FuzzParseIf(f *testing.F) {
 	f.Add(`<http://h/x> (<urn:a> ["e"]) (Not <urn:b>)`)
 	f.Fuzz(func(t *testing.T, s string) {
-		h, err := parseIf(s)
+		h, err := parseIfHeader(s)
 		if err != nil {
 			return
 		}
 		for _, l := range h {
 			for _, c := range l.conditions {
-				if (c.token == "") == (c.etag == "") {
+				if (c.lockToken == "") == (c.etag == "") {
 					t.Errorf("%q: condition %+v", s, c)
 				}
 			}

@@ -15,13 +15,13 @@ import (
 )
 
 // A question is what a PROPFIND wants to know of each entry (RFC 4918 §14.20).
-type question struct {
+type propRequest struct {
 	names     []xml.Name // none: all that an entry has
 	onlyNames bool
 }
 
-// questionIn reads the body of a PROPFIND. What allprop includes is passed over: it leaves nothing out.
-func questionIn(body []byte) (q question, ok bool) {
+// parsePropRequest reads the body of a PROPFIND. What allprop includes is passed over: it leaves nothing out.
+func parsePropRequest(body []byte) (q propRequest, ok bool) {
 	if len(body) == 0 {
 		return q, true
 	}
@@ -38,31 +38,31 @@ func questionIn(body []byte) (q question, ok bool) {
 	case err != nil, doc.Include != nil && doc.All == nil:
 		return q, false
 	case doc.Prop != nil:
-		return question{names: doc.Prop.Names}, len(doc.Prop.Names) > 0 && doc.All == nil && doc.Names == nil
+		return propRequest{names: doc.Prop.Names}, len(doc.Prop.Names) > 0 && doc.All == nil && doc.Names == nil
 	}
-	return question{onlyNames: doc.Names != nil}, (doc.All == nil) != (doc.Names == nil)
+	return propRequest{onlyNames: doc.Names != nil}, (doc.All == nil) != (doc.Names == nil)
 }
 
-// sendFrom is how many bytes of an answer are gathered for one write.
-const sendFrom = 60 << 10
+// flushThresholdBytes is how many bytes of an answer are gathered for one write.
+const flushThresholdBytes = 60 << 10
 
 // A multistatus is the answer to a PROPFIND on its way. The prefix is D, and elements without content have an end tag:
 // that is the form with which the programs were tried.
-type multistatus struct {
-	*listing
-	question
-	out  bytes.Buffer
-	live []xml.Name
+type multistatusWriter struct {
+	*propfindListing
+	propRequest
+	out       bytes.Buffer
+	liveProps []xml.Name
 }
 
-// answer tells the properties of all rows.
-func (l *listing) answer(asked question) {
-	m, w := multistatus{listing: l, question: asked, live: liveNames()}, l.q.w
+// writeMultistatus tells the properties of all rows.
+func (l *propfindListing) writeMultistatus(requested propRequest) {
+	m, w := multistatusWriter{propfindListing: l, propRequest: requested, liveProps: livePropNames()}, l.req.w
 	w.Header().Set("Content-Type", "text/xml; charset=utf-8")
 	w.WriteHeader(http.StatusMultiStatus)
 	m.write(`<?xml version="1.0" encoding="UTF-8"?><D:multistatus xmlns:D="DAV:">`)
 	for _, r := range l.rows {
-		if m.response(r); m.out.Len() < sendFrom {
+		if m.writeResponse(r); m.out.Len() < flushThresholdBytes {
 			continue
 		}
 		if _, err := m.out.WriteTo(w); err != nil {
@@ -73,18 +73,18 @@ func (l *listing) answer(asked question) {
 	m.out.WriteTo(w) // the same
 }
 
-func (m *multistatus) write(parts ...string) {
+func (m *multistatusWriter) write(parts ...string) {
 	for _, s := range parts {
 		m.out.WriteString(s)
 	}
 }
 
-func (m *multistatus) response(r row) {
+func (m *multistatusWriter) writeResponse(r listingRow) {
 	m.write("<D:response><D:href>", escapeXML(r.href), "</D:href>")
 	const begin = "<D:propstat><D:prop>"
 	m.write(begin)
 	empty := m.out.Len()
-	missing := m.found(r.Info)
+	missing := m.writeFoundProps(r.Info)
 	if m.out.Len() == empty {
 		m.out.Truncate(empty - len(begin))
 	} else {
@@ -93,29 +93,29 @@ func (m *multistatus) response(r row) {
 	if len(missing) > 0 {
 		m.write(begin)
 		for _, n := range missing {
-			m.element(n, "", "")
+			m.writeElement(n, "", "")
 		}
 		m.write("</D:prop><D:status>HTTP/1.1 404 Not Found</D:status></D:propstat>")
 	}
 	m.write("</D:response>")
 }
 
-// found writes the properties that are asked for, and returns those named that the entry has not.
-func (m *multistatus) found(info *space.Info) (missing []xml.Name) {
-	stored, names := storedProps(info), m.names
+// writeFoundProps writes the properties that are asked for, and returns those named that the entry has not.
+func (m *multistatusWriter) writeFoundProps(info *space.Info) (missing []xml.Name) {
+	stored, names := deadProps(info), m.names
 	if names == nil {
-		names = slices.Clip(m.live)
+		names = slices.Clip(m.liveProps)
 		for _, p := range stored {
-			if !slices.Contains(m.live, p.XMLName) {
+			if !slices.Contains(m.liveProps, p.XMLName) {
 				names = append(names, p.XMLName)
 			}
 		}
 	}
 	for _, n := range names {
 		if value, ok := m.liveProp(info, n); ok {
-			m.element(n, "", value)
+			m.writeElement(n, "", value)
 		} else if i := slices.IndexFunc(stored, func(p webdav.Property) bool { return p.XMLName == n }); i >= 0 {
-			m.element(n, stored[i].Lang, string(stored[i].InnerXML))
+			m.writeElement(n, stored[i].Lang, string(stored[i].InnerXML))
 		} else if m.names != nil {
 			missing = append(missing, n)
 		}
@@ -123,8 +123,8 @@ func (m *multistatus) found(info *space.Info) (missing []xml.Name) {
 	return missing
 }
 
-// element writes a property whose value is XML.
-func (m *multistatus) element(n xml.Name, lang, value string) {
+// writeElement writes a property whose value is XML.
+func (m *multistatusWriter) writeElement(n xml.Name, lang, value string) {
 	if m.onlyNames {
 		lang, value = "", ""
 	}
@@ -141,64 +141,64 @@ func (m *multistatus) element(n xml.Name, lang, value string) {
 	m.write(">", value, "</", prefix, n.Local, ">")
 }
 
-// liveNames are those that liveProp knows.
-func liveNames() (names []xml.Name) {
+// livePropNames are those that liveProp knows.
+func livePropNames() (names []xml.Name) {
 	for _, local := range strings.Fields("resourcetype displayname getcontentlength getcontenttype getetag getlastmodified creationdate supportedlock lockdiscovery " +
-		quotaUsed + " " + quotaAvailable) {
+		quotaUsedProp + " " + quotaAvailableProp) {
 		names = append(names, xml.Name{Space: "DAV:", Local: local})
 	}
 	return names
 }
 
 // liveProp returns a property that the box itself knows, as XML; false when the entry has none of that name.
-func (l *listing) liveProp(info *space.Info, n xml.Name) (string, bool) {
+func (l *propfindListing) liveProp(info *space.Info, n xml.Name) (string, bool) {
 	if n.Space != "DAV:" {
 		return "", false
 	}
 	switch n.Local {
 	case "resourcetype":
-		if info.Dir {
+		if info.IsDir {
 			return `<D:collection xmlns:D="DAV:"/>`, true
 		}
 		return "", true
 	case "displayname":
 		return escapeXML(info.Name), true
 	case "getcontentlength":
-		return strconv.FormatInt(info.Size, 10), !info.Dir
+		return strconv.FormatInt(info.Size, 10), !info.IsDir
 	case "getcontenttype":
-		return space.ContentType(info.Name), !info.Dir
+		return space.ContentType(info.Name), !info.IsDir
 	case "getetag":
 		tag := info.ETag()
-		return tag, tag != "" || !info.Dir
+		return tag, tag != "" || !info.IsDir
 	case "getlastmodified":
 		return info.ModTime.UTC().Format(http.TimeFormat), true
 	case "creationdate":
-		made := info.Made()
+		made := info.ClientCreationTime()
 		return made.UTC().Format(time.RFC3339), !made.IsZero()
 	case "supportedlock":
 		return `<D:lockentry xmlns:D="DAV:"><D:lockscope><D:exclusive/></D:lockscope><D:locktype><D:write/></D:locktype></D:lockentry>`, true
 	case "lockdiscovery":
-		return l.locked(info.Path), true
-	case quotaUsed, quotaAvailable:
-		return l.quota(n.Local), info.Dir && l.usage.Known
+		return l.lockDiscoveryXML(info.Path), true
+	case quotaUsedProp, quotaAvailableProp:
+		return l.quotaValue(n.Local), info.IsDir && l.usage.Known
 	}
 	return "", false
 }
 
-// quota returns one of the two properties of RFC 4331.
-func (l *listing) quota(name string) string {
-	if name == quotaUsed {
+// quotaValue returns one of the two properties of RFC 4331.
+func (l *propfindListing) quotaValue(name string) string {
+	if name == quotaUsedProp {
 		return strconv.FormatInt(l.usage.Used, 10)
 	}
 	return strconv.FormatInt(l.usage.Available, 10)
 }
 
-// locked describes the locks on a path.
-func (l *listing) locked(p string) string {
+// lockDiscoveryXML describes the locks on a path.
+func (l *propfindListing) lockDiscoveryXML(p string) string {
 	var b strings.Builder
 	for _, lock := range l.locks {
 		if lock.Covers(p) {
-			b.WriteString(l.q.activeLock(lock))
+			b.WriteString(l.req.activeLockXML(lock))
 		}
 	}
 	return b.String()

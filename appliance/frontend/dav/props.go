@@ -13,81 +13,81 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// storedProps returns the properties that programs have set, by their names.
-func storedProps(info *space.Info) (list []webdav.Property) {
+// deadProps returns the properties that programs have set, by their names.
+func deadProps(info *space.Info) (list []webdav.Property) {
 	if len(info.Props) == 0 {
 		return nil
 	}
 	for _, key := range slices.Sorted(maps.Keys(info.Props)) {
 		if p, ok := decodeProp(key, info.Props[key]); ok {
-			list = append(list, dateNow(p, info))
+			list = append(list, withCurrentTime(p, info))
 		}
 	}
 	return list
 }
 
 // Patch stores changed properties, all or none.
-func (e *entry) Patch(patches []webdav.Proppatch) ([]webdav.Propstat, error) {
-	c := propChange{props: map[string][]byte{}}
+func (e *proppatchFile) Patch(patches []webdav.Proppatch) ([]webdav.Propstat, error) {
+	c := propUpdate{props: map[string][]byte{}}
 	for _, patch := range patches {
 		for _, p := range patch.Props {
 			status := c.apply(p, patch.Remove)
-			c.refused = c.refused || status != 0
+			c.hasFailure = c.hasFailure || status != 0
 		}
 	}
-	if c.refused {
-		return c.answer(webdav.StatusFailedDependency, ""), nil
+	if c.hasFailure {
+		return c.propstats(webdav.StatusFailedDependency, ""), nil
 	}
-	q := e.q
-	a, err := q.fs.SetTime(q.r.Context(), q.path, c.props, c.dates.modified, e.opt)
+	q := e.req
+	a, err := q.fs.SetPropsAndModTime(q.r.Context(), q.path, c.props, c.times.modified, e.opt)
 	if err != nil {
-		t := space.ExplainIn(q.words(), err)
-		return c.answer(t.Status, t.String()), nil
+		t := space.ExplainErrorIn(q.translator(), err)
+		return c.propstats(t.Status, t.String()), nil
 	}
 	a.Info = space.Info{} // a PROPPATCH answers no ETag
-	q.kept(a)
-	return c.answer(http.StatusOK, ""), nil
+	q.setWriteHeaders(a)
+	return c.propstats(http.StatusOK, ""), nil
 }
 
-// A propChange is a PROPPATCH on its way.
-type propChange struct {
-	props   map[string][]byte // those that change; nil for one that is removed
-	dates   dateWish
-	names   []xml.Name
-	bad     []int // for each name the status that says why it cannot be, else 0
-	refused bool  // there is one of those
+// A propUpdate is a PROPPATCH on its way.
+type propUpdate struct {
+	props         map[string][]byte // those that change; nil for one that is removed
+	times         timeUpdate
+	names         []xml.Name
+	failureStatus []int // for each name the status that says why it cannot be, else 0
+	hasFailure    bool  // there is one of those
 }
 
 // apply changes one property; a status says why that cannot be.
-func (c *propChange) apply(p webdav.Property, remove bool) (status int) {
+func (c *propUpdate) apply(p webdav.Property, remove bool) (status int) {
 	key, value := encodeProp(p)
-	kind := dateOf(p.XMLName)
+	kind := timePropKindOf(p.XMLName)
 	switch {
-	case isLive(p.XMLName) && (remove || kind == noDate):
+	case isExtraLiveProp(p.XMLName) && (remove || kind == notTimeProp):
 		status = http.StatusForbidden
 	case remove:
 		c.props[key] = nil
-	case kind != noDate && !c.dates.take(kind, p):
+	case kind != notTimeProp && !c.times.setFromProp(kind, p):
 		status = http.StatusConflict // 200 would say that it was kept
-	case !isLive(p.XMLName):
+	case !isExtraLiveProp(p.XMLName):
 		c.props[key] = value
 	}
-	if kind == made && status == 0 {
-		if c.props[space.MadeProp] = nil; !remove {
-			c.props[space.MadeProp] = strconv.AppendInt(nil, c.dates.made.UnixMilli(), 10)
+	if kind == creationTimeProp && status == 0 {
+		if c.props[space.CreationTimeProp] = nil; !remove {
+			c.props[space.CreationTimeProp] = strconv.AppendInt(nil, c.times.created.UnixMilli(), 10)
 		}
 	}
-	p.XMLName.Local = strings.TrimPrefix(p.XMLName.Local, settable)
-	c.names, c.bad = append(c.names, p.XMLName), append(c.bad, status)
+	p.XMLName.Local = strings.TrimPrefix(p.XMLName.Local, writableTimePrefix)
+	c.names, c.failureStatus = append(c.names, p.XMLName), append(c.failureStatus, status)
 	return status
 }
 
-// answer tells the status of all properties but those that have one of their own.
-func (c *propChange) answer(status int, text string) (list []webdav.Propstat) {
+// propstats tells the status of all properties but those that have one of their own.
+func (c *propUpdate) propstats(status int, text string) (list []webdav.Propstat) {
 	for i, name := range c.names {
 		s := status
-		if c.bad[i] != 0 {
-			s = c.bad[i]
+		if c.failureStatus[i] != 0 {
+			s = c.failureStatus[i]
 		}
 		at := slices.IndexFunc(list, func(p webdav.Propstat) bool { return p.Status == s })
 		if at < 0 {
@@ -98,10 +98,10 @@ func (c *propChange) answer(status int, text string) (list []webdav.Propstat) {
 	return list
 }
 
-// isLive reports whether we answer a DAV: property that the library does not know.
-func isLive(n xml.Name) bool {
+// isExtraLiveProp reports whether we answer a DAV: property that the library does not know.
+func isExtraLiveProp(n xml.Name) bool {
 	switch n.Local {
-	case "lockdiscovery", settable + "creationdate", settable + "getlastmodified", quotaUsed, quotaAvailable:
+	case "lockdiscovery", writableTimePrefix + "creationdate", writableTimePrefix + "getlastmodified", quotaUsedProp, quotaAvailableProp:
 		return n.Space == "DAV:"
 	}
 	return false
@@ -109,8 +109,8 @@ func isLive(n xml.Name) bool {
 
 // The properties of RFC 4331.
 const (
-	quotaUsed      = "quota-used-bytes"
-	quotaAvailable = "quota-available-bytes"
+	quotaUsedProp      = "quota-used-bytes"
+	quotaAvailableProp = "quota-available-bytes"
 )
 
 // encodeProp returns how a property is stored: "{namespace}name" → language, a new line, XML.
@@ -121,8 +121,8 @@ func encodeProp(p webdav.Property) (key string, value []byte) {
 // PropKey returns the name under which a property that programs set is stored.
 func PropKey(n xml.Name) string { return "{" + n.Space + "}" + n.Local }
 
-// Stored returns the XML that a program has set as the value of a property.
-func Stored(info space.Info, n xml.Name) (string, bool) {
+// DeadPropValue returns the XML that a program has set as the value of a property.
+func DeadPropValue(info space.Info, n xml.Name) (string, bool) {
 	_, inner, ok := strings.Cut(string(info.Props[PropKey(n)]), "\n")
 	return inner, ok
 }

@@ -6,59 +6,59 @@ import (
 	"testing"
 )
 
-// win32Props is what the Explorer sends after a file's bytes.
-func win32Props(modified string) string {
+// win32ProppatchBody is what the Explorer sends after a file's bytes.
+func win32ProppatchBody(modified string) string {
 	return `<?xml version="1.0" encoding="utf-8" ?><D:propertyupdate xmlns:D="DAV:" xmlns:Z="urn:schemas-microsoft-com:"><D:set><D:prop>` +
 		`<Z:Win32CreationTime>Mon, 05 Nov 2018 10:00:00 GMT</Z:Win32CreationTime><Z:Win32LastAccessTime>Thu, 24 Dec 2026 18:00:00 GMT</Z:Win32LastAccessTime>` +
 		`<Z:Win32LastModifiedTime>` + modified + `</Z:Win32LastModifiedTime><Z:Win32FileAttributes>00000020</Z:Win32FileAttributes></D:prop></D:set></D:propertyupdate>`
 }
 
-// TestTheExplorerCopiesAFile in the order of its requests: nothing, an empty file, a
+// TestWindowsExplorer_CopiesFile in the order of its requests: nothing, an empty file, a
 // lock, times, the bytes, times, the end of the lock.
-func TestTheExplorerCopiesAFile(t *testing.T) {
+func TestWindowsExplorer_CopiesFile(t *testing.T) {
 	const modified = "Tue, 06 Nov 2018 11:07:03 GMT"
-	d := openDoor(t)
+	d := newTestServer(t)
 	agent := "User-Agent: Microsoft-WebDAV-MiniRedir/10.0.19045"
 	for _, path := range []string{"/a%20photo.jpg", "/a%20photo.jpg"} { // the second time it is replaced
-		if d.do("PROPFIND", path, "", "Depth: 0", agent).status == 404 {
-			d.want(201, "PUT", path, "", agent)
+		if d.doRequest("PROPFIND", path, "", "Depth: 0", agent).status == 404 {
+			d.expectStatus(201, "PUT", path, "", agent)
 		}
-		token := d.want(200, "LOCK", path, lockBody, "Timeout: Second-3600", agent).head.Get("Lock-Token")
-		held := "If: (" + token + ")"
-		d.want(207, "PROPPATCH", path, win32Props("Thu, 24 Dec 2026 18:00:00 GMT"), held, agent)
-		d.want(200, "HEAD", path, "", "Translate: f", agent)
-		d.want(204, "PUT", path, "bytes", held, agent)
-		if a := d.want(207, "PROPPATCH", path, win32Props(modified), held, agent); strings.Count(a.body, "HTTP/1.1 ") != 1 || !strings.Contains(a.body, "200 OK") {
+		token := d.expectStatus(200, "LOCK", path, lockBody, "Timeout: Second-3600", agent).header.Get("Lock-Token")
+		ifLockHeader := "If: (" + token + ")"
+		d.expectStatus(207, "PROPPATCH", path, win32ProppatchBody("Thu, 24 Dec 2026 18:00:00 GMT"), ifLockHeader, agent)
+		d.expectStatus(200, "HEAD", path, "", "Translate: f", agent)
+		d.expectStatus(204, "PUT", path, "bytes", ifLockHeader, agent)
+		if a := d.expectStatus(207, "PROPPATCH", path, win32ProppatchBody(modified), ifLockHeader, agent); strings.Count(a.body, "HTTP/1.1 ") != 1 || !strings.Contains(a.body, "200 OK") {
 			t.Errorf("got %s", a.body)
 		}
-		d.want(204, "UNLOCK", path, "", "Lock-Token: "+token, agent)
-		a := d.want(207, "PROPFIND", path, "", "Depth: 0", agent)
+		d.expectStatus(204, "UNLOCK", path, "", "Lock-Token: "+token, agent)
+		a := d.expectStatus(207, "PROPFIND", path, "", "Depth: 0", agent)
 		for _, want := range []string{modified + "</D:getlastmodified>", "2018-11-05T10:00:00Z", "00000020", "<D:getcontentlength>5<"} {
 			if !strings.Contains(a.body, want) {
 				t.Errorf("no %s in %s", want, a.body)
 			}
 		}
-		d.wantBody(path, "bytes")
+		d.expectBody(path, "bytes")
 	}
-	d.want(201, "MOVE", "/a%20photo.jpg", "", "Destination: "+d.url+"/A%20Photo.jpg", "Overwrite: F", agent)
+	d.expectStatus(201, "MOVE", "/a%20photo.jpg", "", "Destination: "+d.url+"/A%20Photo.jpg", "Overwrite: F", agent)
 }
 
-// TestTheFinderCopiesAFile: without an announced length, by a name in parts, and with what
+// TestMacFinder_CopiesFile: without an announced length, by a name in parts, and with what
 // Macs keep beside a file.
-func TestTheFinderCopiesAFile(t *testing.T) {
-	d := openDoor(t)
+func TestMacFinder_CopiesFile(t *testing.T) {
+	d := newTestServer(t)
 	name := escapePath("Cafe\u0301.txt")
 	for _, path := range []string{"/" + name, "/._" + name} {
-		d.want(404, "PROPFIND", path, "", "Depth: 0")
-		d.want(201, "PUT", path, "")
-		token := d.want(200, "LOCK", path, lockBody, "Timeout: Second-600").head.Get("Lock-Token")
-		r := newRequest(d, "PUT", path, io.MultiReader(strings.NewReader("in "), strings.NewReader("pieces")))
+		d.expectStatus(404, "PROPFIND", path, "", "Depth: 0")
+		d.expectStatus(201, "PUT", path, "")
+		token := d.expectStatus(200, "LOCK", path, lockBody, "Timeout: Second-600").header.Get("Lock-Token")
+		r := newAuthedRequest(d, "PUT", path, io.MultiReader(strings.NewReader("in "), strings.NewReader("pieces")))
 		r.Header.Set("X-Expected-Entity-Length", "9")
 		r.Header.Set("If", "("+token+")")
 		if a := d.send(r); a.status != 204 || r.ContentLength > 0 {
 			t.Errorf("got %d %s", a.status, a.body)
 		}
-		d.want(204, "UNLOCK", path, "", "Lock-Token: "+token)
-		d.wantBody(path, "in pieces")
+		d.expectStatus(204, "UNLOCK", path, "", "Lock-Token: "+token)
+		d.expectBody(path, "in pieces")
 	}
 }

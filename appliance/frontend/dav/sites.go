@@ -9,52 +9,52 @@ import (
 	"redhen/appliance/feature/site"
 )
 
-// Sites finds the websites of the circle; site.Sites does.
-type Sites interface {
-	All() ([]site.Site, error)
-	Named(name string) (site.Site, error)
+// SiteLister finds the websites of the circle; site.Sites does.
+type SiteLister interface {
+	List() ([]site.Site, error)
+	ByName(name string) (site.Site, error)
 }
 
-// shared is an album or a site as a folder below the door's prefix.
-type shared struct {
-	folder, space string
-	created       time.Time
-	site          bool
+// sharedFolder is an album or a site as a folder below the door's prefix.
+type sharedFolder struct {
+	folderName, spaceName string
+	created               time.Time
+	isSite                bool
 }
 
-// shared returns the albums and sites of the account. Where one of each has the same name, the older
+// listSharedFolders returns the albums and sites of the account. Where one of each has the same name, the older
 // keeps it: a program that writes there must not find itself in another space one day.
-func (q *request) shared() (all []shared, err error) {
+func (q *requestState) listSharedFolders() (all []sharedFolder, err error) {
 	var albums []album.Album
 	var sites []site.Site
-	if q.h.cfg.Albums != nil {
-		albums, err = q.h.cfg.Albums.Of(q.account)
+	if q.handler.cfg.Albums != nil {
+		albums, err = q.handler.cfg.Albums.ListForUser(q.account)
 	}
-	if q.h.cfg.Sites != nil && err == nil {
-		sites, err = q.h.cfg.Sites.All()
+	if q.handler.cfg.Sites != nil && err == nil {
+		sites, err = q.handler.cfg.Sites.List()
 	}
 	for _, a := range albums {
-		all = append(all, shared{a.Folder, a.Name, a.Created, false})
+		all = append(all, sharedFolder{a.FolderName, a.Name, a.CreatedAt, false})
 	}
 	for _, s := range sites {
-		if !s.MadeBy(q.account) || !s.Ended.IsZero() {
+		if !s.HasEditor(q.account) || !s.DeletedAt.IsZero() {
 			continue
 		}
-		one := shared{s.Name, s.Name, s.Created, true}
-		if i := slices.IndexFunc(all, func(a shared) bool { return strings.EqualFold(a.folder, s.Name) }); i >= 0 && all[i].created.After(s.Created) {
-			all[i].folder += " (album)"
+		siteFolder := sharedFolder{s.Name, s.Name, s.Created, true}
+		if i := slices.IndexFunc(all, func(a sharedFolder) bool { return strings.EqualFold(a.folderName, s.Name) }); i >= 0 && all[i].created.After(s.Created) {
+			all[i].folderName += " (album)"
 		} else if i >= 0 {
-			one.folder += " (site)"
+			siteFolder.folderName += " (site)"
 		}
-		all = append(all, one)
+		all = append(all, siteFolder)
 	}
 	return all, err
 }
 
-func (q *request) isSite(name string) bool {
-	if q.h.cfg.Sites == nil {
+func (q *requestState) isSiteName(name string) bool {
+	if q.handler.cfg.Sites == nil {
 		return false
 	}
-	_, err := q.h.cfg.Sites.Named(name)
+	_, err := q.handler.cfg.Sites.ByName(name)
 	return err == nil
 }

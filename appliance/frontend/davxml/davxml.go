@@ -12,56 +12,56 @@ import (
 
 // The namespaces that have a fixed prefix.
 const (
-	DAV       = "DAV:"                           // d
-	Sabre     = "http://sabredav.org/ns"         // s
-	OwnCloud  = "http://owncloud.org/ns"         // oc
-	Nextcloud = "http://nextcloud.org/ns"        // nc
-	CalDAV    = "urn:ietf:params:xml:ns:caldav"  // cal
-	CardDAV   = "urn:ietf:params:xml:ns:carddav" // card
-	CalServer = "http://calendarserver.org/ns/"  // cs
-	AppleICal = "http://apple.com/ns/ical/"      // ical
+	NamespaceDAV            = "DAV:"                           // d
+	NamespaceSabre          = "http://sabredav.org/ns"         // s
+	NamespaceOwnCloud       = "http://owncloud.org/ns"         // oc
+	NamespaceNextcloud      = "http://nextcloud.org/ns"        // nc
+	NamespaceCalDAV         = "urn:ietf:params:xml:ns:caldav"  // cal
+	NamespaceCardDAV        = "urn:ietf:params:xml:ns:carddav" // card
+	NamespaceCalendarServer = "http://calendarserver.org/ns/"  // cs
+	NamespaceAppleICal      = "http://apple.com/ns/ical/"      // ical
 )
 
 // ContentType is that of every document; ownCloud's programs refuse text/xml.
 const ContentType = "application/xml; charset=utf-8"
 
-const declaration = `<?xml version="1.0" encoding="utf-8"?>` + "\n"
+const xmlDeclaration = `<?xml version="1.0" encoding="utf-8"?>` + "\n"
 
-// prefixes are those by which values may name elements.
-func prefixes() [][2]string {
+// fixedPrefixes are those by which values may name elements.
+func fixedPrefixes() [][2]string {
 	return [][2]string{
-		{"d", DAV}, {"s", Sabre}, {"oc", OwnCloud}, {"nc", Nextcloud},
-		{"cal", CalDAV}, {"card", CardDAV}, {"cs", CalServer}, {"ical", AppleICal},
+		{"d", NamespaceDAV}, {"s", NamespaceSabre}, {"oc", NamespaceOwnCloud}, {"nc", NamespaceNextcloud},
+		{"cal", NamespaceCalDAV}, {"card", NamespaceCardDAV}, {"cs", NamespaceCalendarServer}, {"ical", NamespaceAppleICal},
 	}
 }
 
 // Name returns the name of an element.
-func Name(space, local string) xml.Name { return xml.Name{Space: space, Local: local} }
+func Name(namespace, local string) xml.Name { return xml.Name{Space: namespace, Local: local} }
 
-// Text returns s as it stands in XML. Carriage returns survive the reading; what XML cannot carry becomes U+FFFD.
-func Text(s string) string {
+// EscapeText returns s as it stands in XML. Carriage returns survive the reading; what XML cannot carry becomes U+FFFD.
+func EscapeText(s string) string {
 	var b strings.Builder
-	done := 0 // so many bytes of s are in b
+	copied := 0 // so many bytes of s are in b
 	for i, r := range s {
-		if other := standIn(r); other != "" {
+		if replacement := escapeRune(r); replacement != "" {
 			_, size := utf8.DecodeRuneInString(s[i:])
-			if done == 0 {
-				b.Grow(len(s) + 2*len(other)) // quotes come in pairs
+			if copied == 0 {
+				b.Grow(len(s) + 2*len(replacement)) // quotes come in pairs
 			}
-			b.WriteString(s[done:i])
-			b.WriteString(other)
-			done = i + size
+			b.WriteString(s[copied:i])
+			b.WriteString(replacement)
+			copied = i + size
 		}
 	}
-	if done == 0 {
+	if copied == 0 {
 		return s
 	}
-	b.WriteString(s[done:])
+	b.WriteString(s[copied:])
 	return b.String()
 }
 
-// standIn returns what is written for a letter that cannot stand for itself.
-func standIn(r rune) string {
+// escapeRune returns what is written for a letter that cannot stand for itself.
+func escapeRune(r rune) string {
 	switch {
 	case r > '>' && r < utf8.RuneError:
 		return ""
@@ -81,8 +81,8 @@ func standIn(r rune) string {
 	return ""
 }
 
-// Href returns the element that names a path of this server.
-func Href(path string) string {
+// HrefElement returns the element that names a path of this server.
+func HrefElement(path string) string {
 	escaped := (&url.URL{Path: path}).EscapedPath()
 	escaped = strings.ReplaceAll(escaped, "+", "%2B") // some apps read it as a space
 	return "<d:href>" + strings.ReplaceAll(escaped, "&", "%26") + "</d:href>"

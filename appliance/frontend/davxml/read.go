@@ -17,11 +17,11 @@ import (
 
 // Limits of a request's document. A program may ask for all events of a calendar by their addresses.
 const (
-	maxBody     = 8 << 20
-	maxElements = 100_000
-	maxAttrs    = 200_000
-	maxDepth    = 32
-	maxAsked    = 256
+	maxBodyBytes      = 8 << 20
+	maxElements       = 100_000
+	maxAttrs          = 200_000
+	maxDepth          = 32
+	maxRequestedProps = 256
 )
 
 // Element is one of a request. All methods take a nil one for an empty one.
@@ -35,62 +35,64 @@ type Element struct {
 // ErrTooLarge is the cause of a Refusal for a document beyond the limits.
 var ErrTooLarge = errors.New("davxml: document is too large")
 
-// Read returns the document in the body of a request, nil when it has none. Its errors are a *Refusal.
-func Read(r *http.Request) (*Element, error) {
-	b, err := budget.ReadText(r.Context(), r.Body, r.ContentLength, maxBody)
-	var top *Element
+// ReadBody returns the document in the body of a request, nil when it has none. Its errors are a *Refusal.
+func ReadBody(r *http.Request) (*Element, error) {
+	b, err := budget.ReadText(r.Context(), r.Body, r.ContentLength, maxBodyBytes)
+	var root *Element
 	if err == nil {
-		top, err = parse(b)
+		root, err = parseDocument(b)
 	}
 	switch {
-	case errors.Is(err, budget.ErrSpent):
-		return nil, &Refusal{Status: http.StatusServiceUnavailable, Err: err}
-	case errors.Is(err, budget.ErrTooLarge), errors.Is(err, ErrTooLarge):
-		return nil, &Refusal{Status: http.StatusRequestEntityTooLarge, Err: ErrTooLarge}
+	case errors.Is(err, budget.ErrExhausted):
+		return nil, &StatusError{Status: http.StatusServiceUnavailable, Err: err}
+	case errors.Is(err, budget.ErrBodyTooLarge), errors.Is(err, ErrTooLarge):
+		return nil, &StatusError{Status: http.StatusRequestEntityTooLarge, Err: ErrTooLarge}
 	case err != nil:
-		return nil, &Refusal{Status: http.StatusBadRequest}
+		return nil, &StatusError{Status: http.StatusBadRequest}
 	}
-	return top, nil
+	return root, nil
 }
 
-func parse(b []byte) (*Element, error) {
+func parseDocument(b []byte) (*Element, error) {
 	if bytes.Count(b, []byte("=")) > maxAttrs { // the decoder allocates all attributes of an element at once
 		return nil, ErrTooLarge
 	}
 	d := xml.NewDecoder(bytes.NewReader(b))
 	d.CharsetReader = charset.NewReaderLabel
-	open := []*Element{{}}
-	for count := 0; count <= maxElements && len(open) <= maxDepth; {
+	stack := []*Element{{}}
+	for count := 0; count <= maxElements && len(stack) <= maxDepth; {
 		t, err := d.Token()
 		if err == io.EOF {
-			return open[0].First(), nil
+			return stack[0].FirstChild(), nil
 		}
 		if err != nil {
 			return nil, err
 		}
-		in := open[len(open)-1]
+		parent := stack[len(stack)-1]
 		switch t := t.(type) {
 		case xml.StartElement:
 			e := &Element{Name: t.Name, Attrs: t.Attr}
-			in.Children, open = append(in.Children, e), append(open, e)
+			parent.Children, stack = append(parent.Children, e), append(stack, e)
 			count++
 		case xml.EndElement:
-			open = open[:len(open)-1]
+			stack = stack[:len(stack)-1]
 		case xml.CharData:
-			in.text = append(in.text, t...)
+			parent.text = append(parent.text, t...)
 		}
 	}
-	if len(open) > maxDepth {
+	if len(stack) > maxDepth {
 		return nil, errors.New("davxml: nested too deeply")
 	}
 	return nil, ErrTooLarge
 }
 
 // Is reports whether the element has this name.
-func (e *Element) Is(space, local string) bool { return e != nil && e.Name == Name(space, local) }
+func (e *Element) Is(namespace, local string) bool {
+	return e != nil && e.Name == Name(namespace, local)
+}
 
-// First returns the first child, nil when there is none.
-func (e *Element) First() *Element {
+// FirstChild returns the first child, nil when there is none.
+func (e *Element) FirstChild() *Element {
 	if e == nil || len(e.Children) == 0 {
 		return nil
 	}
@@ -98,20 +100,20 @@ func (e *Element) First() *Element {
 }
 
 // Child returns the first child of a name, nil when there is none.
-func (e *Element) Child(space, local string) *Element {
-	if all := e.All(space, local); len(all) > 0 {
+func (e *Element) Child(namespace, local string) *Element {
+	if all := e.ChildrenNamed(namespace, local); len(all) > 0 {
 		return all[0]
 	}
 	return nil
 }
 
-// All returns the children of a name.
-func (e *Element) All(space, local string) (all []*Element) {
+// ChildrenNamed returns the children of a name.
+func (e *Element) ChildrenNamed(namespace, local string) (all []*Element) {
 	if e == nil {
 		return nil
 	}
 	for _, c := range e.Children {
-		if c.Is(space, local) {
+		if c.Is(namespace, local) {
 			all = append(all, c)
 		}
 	}
@@ -138,20 +140,20 @@ func (e *Element) Attr(local string) string {
 	return ""
 }
 
-// Asked are the properties that a request wants.
-type Asked struct {
+// PropRequest are the properties that a request wants.
+type PropRequest struct {
 	// Names are those that it names; none means the usual ones.
 	Names []xml.Name
 	// OnlyNames says that it wants no values.
 	OnlyNames bool
 }
 
-// AskedIn returns what the children of a propfind, a report or a select ask for.
-func AskedIn(e *Element) (a Asked) {
-	a.OnlyNames = e.Child(DAV, "propname") != nil
-	if prop := e.Child(DAV, "prop"); prop != nil {
-		for _, c := range prop.Children[:min(len(prop.Children), maxAsked)] {
-			if writable(c.Name) {
+// ParsePropRequest returns what the children of a propfind, a report or a select ask for.
+func ParsePropRequest(e *Element) (a PropRequest) {
+	a.OnlyNames = e.Child(NamespaceDAV, "propname") != nil
+	if prop := e.Child(NamespaceDAV, "prop"); prop != nil {
+		for _, c := range prop.Children[:min(len(prop.Children), maxRequestedProps)] {
+			if isWritableName(c.Name) {
 				a.Names = append(a.Names, c.Name)
 			}
 		}
@@ -159,9 +161,9 @@ func AskedIn(e *Element) (a Asked) {
 	return a
 }
 
-// writable reports whether an element of an answer can have the name. Package xml reads more than that:
+// isWritableName reports whether an element of an answer can have the name. Package xml reads more than that:
 // a colon too many, a digit behind the prefix, the namespaces that XML keeps for itself.
-func writable(n xml.Name) bool {
+func isWritableName(n xml.Name) bool {
 	first, _ := utf8.DecodeRuneInString(n.Local)
 	return (unicode.IsLetter(first) || first == '_') && !strings.Contains(n.Local, ":") &&
 		n.Space != "http://www.w3.org/XML/1998/namespace" && n.Space != "http://www.w3.org/2000/xmlns/"

@@ -24,10 +24,10 @@ const androidProps = `d:displayname d:getcontenttype d:resourcetype d:getcontent
 	nc:has-preview nc:note nc:sharees nc:rich-workspace nc:creation_time nc:upload_time nc:lock nc:lock-owner-type nc:lock-owner nc:lock-time
 	nc:system-tags nc:file-metadata-size nc:metadata-photos-size nc:metadata-files-live-photo nc:hidden nc:share-download-limits`
 
-// android reads a list as the app does: it casts some values to a text and others to a number, and crashes where that fails.
-func (a answer) android(t testing.TB) []row {
+// androidRows reads a list as the app does: it casts some values to a text and others to a number, and crashes where that fails.
+func (a response) androidRows(t testing.TB) []propRow {
 	t.Helper()
-	rows := a.rows(t)
+	rows := a.parseRows(t)
 	for _, r := range rows {
 		for name := range strings.FieldsSeq("d:getcontentlength oc:fileid oc:size nc:creation_time nc:upload_time oc:comments-unread nc:trashbin-deletion-time") {
 			if value, ok := r[name]; ok {
@@ -45,66 +45,66 @@ func (a answer) android(t testing.TB) []row {
 	return rows
 }
 
-func photo(width, height int) string {
+func makeJPEG(width, height int) string {
 	var b bytes.Buffer
 	_ = jpeg.Encode(&b, image.NewGray(image.Rect(0, 0, width, height)), nil) // into memory
 	return b.String()
 }
 
-func TestAndroidLogsIn(t *testing.T) {
-	phone := newWorld(t).app(androidAgent)
-	server := phone.with("").want(200, "GET", "/status.php", "")
-	if server.at("installed") != true || server.at("maintenance") != false || server.at("version") != "31.0.0.0" {
+func TestAndroid_Login(t *testing.T) {
+	phone := newTestEnv(t).newClient(androidAgent)
+	server := phone.withPassword("").expectStatus(200, "GET", "/status.php", "")
+	if server.jsonValue("installed") != true || server.jsonValue("maintenance") != false || server.jsonValue("version") != "31.0.0.0" {
 		t.Errorf("status: %s", server.Body)
 	}
-	if got := phone.with("").want(204, "GET", "/index.php/204", ""); got.Body.Len() > 0 {
+	if got := phone.withPassword("").expectStatus(204, "GET", "/index.php/204", ""); got.Body.Len() > 0 {
 		t.Errorf("204 with a body: %s", got.Body)
 	}
 
 	const capabilities = "/ocs/v2.php/cloud/capabilities?format=json"
-	can := phone.want(200, "GET", capabilities, "", "OCS-APIREQUEST", "true")
+	caps := phone.expectStatus(200, "GET", capabilities, "", "OCS-APIREQUEST", "true")
 	for key := range strings.FieldsSeq(`meta/status meta/statuscode meta/message data/version/major data/version/minor data/version/micro
 		data/version/string data/version/edition data/capabilities/core/pollinterval data/capabilities/files_sharing/resharing
 		data/capabilities/files/bigfilechunking data/capabilities/theming/name data/capabilities/theming/slogan
 		data/capabilities/theming/color data/capabilities/notifications/ocs-endpoints/0`) {
-		if can.at("ocs/"+key) == nil {
+		if caps.jsonValue("ocs/"+key) == nil {
 			t.Errorf("no %s: the app reads no capability at all", key)
 		}
 	}
-	phone.want(304, "GET", capabilities, "", "If-None-Match", can.Header().Get("ETag"))
+	phone.expectStatus(304, "GET", capabilities, "", "If-None-Match", caps.Header().Get("ETag"))
 
-	user := phone.want(200, "GET", "/ocs/v2.php/cloud/user?format=json", "")
-	got := []any{user.at("ocs/meta/statuscode"), user.at("ocs/data/id"), user.at("ocs/data/display-name"), user.at("ocs/data/quota")}
+	user := phone.expectStatus(200, "GET", "/ocs/v2.php/cloud/user?format=json", "")
+	got := []any{user.jsonValue("ocs/meta/statuscode"), user.jsonValue("ocs/data/id"), user.jsonValue("ocs/data/display-name"), user.jsonValue("ocs/data/quota")}
 	want := []any{200.0, "mia", "Mia <M>", map[string]any{"free": 75.0, "used": 25.0, "total": 100.0, "relative": 25.0, "quota": -3.0}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestAndroidSendsAPhoto(t *testing.T) {
-	phone := newWorld(t).app(androidAgent)
-	top := func() string {
-		return phone.want(207, "PROPFIND", files+"/", propfind("d:getetag"), "Depth", "0").android(t)[0]["d:getetag"]
+func TestAndroid_UploadsPhoto(t *testing.T) {
+	phone := newTestEnv(t).newClient(androidAgent)
+	rootETag := func() string {
+		return phone.expectStatus(207, "PROPFIND", userFilesPath+"/", propfindBody("d:getetag"), "Depth", "0").androidRows(t)[0]["d:getetag"]
 	}
-	before := top()
-	phone.want(404, "HEAD", files+"/Photos/2024/", "")
-	phone.want(201, "MKCOL", files+"/Photos/2024/", "")
-	phone.want(405, "MKCOL", files+"/Photos/2024/", "")
-	phone.want(200, "HEAD", files+"/Photos/2024/", "")
-	const at = files + "/Photos/2024/%C3%A4%20%26%2B.jpg"
-	picture := photo(600, 400)
-	put := phone.want(201, "PUT", at, picture, "OC-Total-Length", strconv.Itoa(len(picture)), "X-OC-Mtime", "1720884612", "X-OC-Ctime", "1720884000")
-	if top() == before {
+	before := rootETag()
+	phone.expectStatus(404, "HEAD", userFilesPath+"/Photos/2024/", "")
+	phone.expectStatus(201, "MKCOL", userFilesPath+"/Photos/2024/", "")
+	phone.expectStatus(405, "MKCOL", userFilesPath+"/Photos/2024/", "")
+	phone.expectStatus(200, "HEAD", userFilesPath+"/Photos/2024/", "")
+	const at = userFilesPath + "/Photos/2024/%C3%A4%20%26%2B.jpg"
+	picture := makeJPEG(600, 400)
+	put := phone.expectStatus(201, "PUT", at, picture, "OC-Total-Length", strconv.Itoa(len(picture)), "X-OC-Mtime", "1720884612", "X-OC-Ctime", "1720884000")
+	if rootETag() == before {
 		t.Error("the ETag of the top folder has not changed")
 	}
 
-	list := phone.want(207, "PROPFIND", files+"/Photos/2024/", propfind(androidProps), "Depth", "1").android(t)
+	list := phone.expectStatus(207, "PROPFIND", userFilesPath+"/Photos/2024/", propfindBody(androidProps), "Depth", "1").androidRows(t)
 	folder, file := list[0], list[1]
-	if folder["href"] != files+"/Photos/2024/" || folder["d:getetag"] == "" || folder["oc:size"] != strconv.Itoa(len(picture)) || folder["oc:permissions"] != "GDNVCK" {
+	if folder["href"] != userFilesPath+"/Photos/2024/" || folder["d:getetag"] == "" || folder["oc:size"] != strconv.Itoa(len(picture)) || folder["oc:permissions"] != "GDNVCK" {
 		t.Errorf("the folder: %q", folder)
 	}
 	for name, want := range map[string]string{
-		"href": files + "/Photos/2024/ä &+.jpg", "d:getetag": put.Header().Get("ETag"), "oc:id": put.Header().Get("OC-FileId"), "d:getcontenttype": "image/jpeg",
+		"href": userFilesPath + "/Photos/2024/ä &+.jpg", "d:getetag": put.Header().Get("ETag"), "oc:id": put.Header().Get("OC-FileId"), "d:getcontenttype": "image/jpeg",
 		"d:getlastmodified": "Sat, 13 Jul 2024 15:30:12 GMT", "nc:creation_time": "1720884000", "nc:has-preview": "true", "oc:favorite": "0", "oc:owner-display-name": "Mia <M>",
 	} {
 		if file[name] != want {
@@ -115,133 +115,133 @@ func TestAndroidSendsAPhoto(t *testing.T) {
 		"/index.php/core/preview?fileId=" + file["oc:fileid"] + "&x=256&y=256&a=1&mode=cover&forceIcon=0": {256, 171},
 		"/index.php/core/preview?fileId=" + file["oc:id"] + "&x=128&y=128":                                {128, 128},
 		"/index.php/core/preview.png?file=%2FPhotos%2F2024%2F%C3%A4%20%26%2B.jpg&x=1920&y=1080&a=1":       {600, 400},
-		"/index.php/apps/files/api/v1/thumbnail/128/128" + at[len(files):]:                                {128, 128},
+		"/index.php/apps/files/api/v1/thumbnail/128/128" + at[len(userFilesPath):]:                        {128, 128},
 	} {
-		got, err := jpeg.DecodeConfig(phone.want(200, "GET", address, "").Body)
+		got, err := jpeg.DecodeConfig(phone.expectStatus(200, "GET", address, "").Body)
 		if err != nil || got.Width != want.X || max(got.Height-want.Y, want.Y-got.Height) > 1 {
 			t.Errorf("%s: %d×%d, %v; want %v", address, got.Width, got.Height, err, want)
 		}
 	}
 
-	phone.want(412, "PUT", at, "other", "If-Match", `"of another time"`)
-	phone.want(204, "PUT", at, "no picture", "If-Match", file["d:getetag"])
-	phone.want(404, "GET", "/index.php/core/preview?fileId="+file["oc:fileid"], "")
+	phone.expectStatus(412, "PUT", at, "other", "If-Match", `"of another time"`)
+	phone.expectStatus(204, "PUT", at, "no picture", "If-Match", file["d:getetag"])
+	phone.expectStatus(404, "GET", "/index.php/core/preview?fileId="+file["oc:fileid"], "")
 }
 
 // It says no size, asks which parts are there, and goes on behind them: on Wi-Fi with larger ones.
-func TestAndroidGoesOnWithAFilm(t *testing.T) {
-	phone := newWorld(t).app(androidAgent)
-	var film strings.Builder
-	for i := 0; film.Len() < 3_500_000; i++ {
-		fmt.Fprintln(&film, i)
+func TestAndroid_ResumesVideoUpload(t *testing.T) {
+	phone := newTestEnv(t).newClient(androidAgent)
+	var video strings.Builder
+	for i := 0; video.Len() < 3_500_000; i++ {
+		fmt.Fprintln(&video, i)
 	}
-	const folder, to = "/remote.php/dav/uploads/mia/0cc175b9c0f1b6a831c399e269772661", "https://hens.example" + files + "/Photos/film.mp4"
+	const folder, to = "/remote.php/dav/uploads/mia/0cc175b9c0f1b6a831c399e269772661", "https://hens.example" + userFilesPath + "/Photos/film.mp4"
 	sent := 0
-	attempt := func(size, lineLasts int) {
-		phone.want(201, "MKCOL", folder, "", "Destination", to)
+	attempt := func(size, bytesUntilDisconnect int) {
+		phone.expectStatus(201, "MKCOL", folder, "", "Destination", to)
 		at, number := 0, 0
-		for _, r := range phone.want(207, "PROPFIND", folder, propfind("d:getcontenttype d:resourcetype d:getcontentlength"), "Depth", "1").android(t)[1:] {
+		for _, r := range phone.expectStatus(207, "PROPFIND", folder, propfindBody("d:getcontenttype d:resourcetype d:getcontentlength"), "Depth", "1").androidRows(t)[1:] {
 			n, _ := strconv.Atoi(r["d:getcontentlength"]) // it was checked
 			at, number = at+n, number+1
 		}
-		for ; at < film.Len(); at += size {
+		for ; at < video.Len(); at += size {
 			number++
-			part, name := film.String()[at:min(at+size, film.Len())], fmt.Sprintf("%s/%06d", folder, number)
-			if lineLasts < len(part) {
-				sent += lineLasts
-				phone.send("PUT", name, io.MultiReader(strings.NewReader(part[:lineLasts]), iotest.ErrReader(errors.New("no line"))))
+			part, name := video.String()[at:min(at+size, video.Len())], fmt.Sprintf("%s/%06d", folder, number)
+			if bytesUntilDisconnect < len(part) {
+				sent += bytesUntilDisconnect
+				phone.send("PUT", name, io.MultiReader(strings.NewReader(part[:bytesUntilDisconnect]), iotest.ErrReader(errors.New("no line"))))
 				return
 			}
-			phone.want(201, "PUT", name, part, "Destination", to)
-			lineLasts, sent = lineLasts-len(part), sent+len(part)
+			phone.expectStatus(201, "PUT", name, part, "Destination", to)
+			bytesUntilDisconnect, sent = bytesUntilDisconnect-len(part), sent+len(part)
 		}
 	}
 	attempt(1_000_000, 1_900_000)
-	phone.want(400, "MOVE", folder+"/.file", "", "Destination", to) // not with half a part
+	phone.expectStatus(400, "MOVE", folder+"/.file", "", "Destination", to) // not with half a part
 	attempt(250_000, 600_000)
-	attempt(1_000_000, film.Len())
-	phone.want(404, "HEAD", files+"/Photos/film.mp4", "")
-	phone.want(201, "MOVE", folder+"/.file", "", "Destination", to, "Overwrite", "T", "X-OC-Mtime", "1720884612")
-	phone.holds("/Photos/film.mp4", film.String())
-	if want := film.Len() + 900_000 + 100_000; sent != want || phone.store.Uploads() != 1 {
-		t.Errorf("%d bytes were sent into %d uploads, want %d into one", sent, phone.store.Uploads(), want)
+	attempt(1_000_000, video.Len())
+	phone.expectStatus(404, "HEAD", userFilesPath+"/Photos/film.mp4", "")
+	phone.expectStatus(201, "MOVE", folder+"/.file", "", "Destination", to, "Overwrite", "T", "X-OC-Mtime", "1720884612")
+	phone.assertFileContent("/Photos/film.mp4", video.String())
+	if want := video.Len() + 900_000 + 100_000; sent != want || phone.store.UploadCount() != 1 {
+		t.Errorf("%d bytes were sent into %d uploads, want %d into one", sent, phone.store.UploadCount(), want)
 	}
-	phone.want(404, "PROPFIND", folder, "")
+	phone.expectStatus(404, "PROPFIND", folder, "")
 }
 
-const media = `<d:or><d:like><d:prop><d:getcontenttype/></d:prop><d:literal>image/%</d:literal></d:like>` +
+const mediaTypeCondition = `<d:or><d:like><d:prop><d:getcontenttype/></d:prop><d:literal>image/%</d:literal></d:like>` +
 	`<d:like><d:prop><d:getcontenttype/></d:prop><d:literal>video/%</d:literal></d:like></d:or>`
 
-const newestFirst = `<d:orderby><d:order><d:prop><d:getlastmodified/></d:prop><d:descending/></d:order></d:orderby>`
+const orderNewestFirst = `<d:orderby><d:order><d:prop><d:getlastmodified/></d:prop><d:descending/></d:order></d:orderby>`
 
-// someFiles have the times 1,700,000,000 and one second more each.
-func (a app) someFiles() {
+// uploadSampleFiles have the times 1,700,000,000 and one second more each.
+func (a testClient) uploadSampleFiles() {
 	for i, name := range []string{"Photos/old.JPG", "Photos/2024/film.mov", "Photos/2024/notes.txt", "Photos/2024/K%C3%BCken.heic", "new.png"} {
-		a.want(201, "PUT", files+"/"+name, "bytes", "X-OC-Mtime", strconv.Itoa(1_700_000_000+i), "X-NC-WebDAV-Auto-Mkcol", "1")
+		a.expectStatus(201, "PUT", userFilesPath+"/"+name, "bytes", "X-OC-Mtime", strconv.Itoa(1_700_000_000+i), "X-NC-WebDAV-Auto-Mkcol", "1")
 	}
 }
 
-func TestAndroidSearches(t *testing.T) {
-	phone := newWorld(t).app(androidAgent)
-	phone.someFiles()
-	if allow := phone.want(200, "OPTIONS", "/remote.php/dav", "").Header().Get("Allow"); !strings.Contains(allow, "SEARCH") {
+func TestAndroid_Search(t *testing.T) {
+	phone := newTestEnv(t).newClient(androidAgent)
+	phone.uploadSampleFiles()
+	if allow := phone.expectStatus(200, "OPTIONS", "/remote.php/dav", "").Header().Get("Allow"); !strings.Contains(allow, "SEARCH") {
 		t.Errorf("Allow: %s: the app does not search", allow)
 	}
 	for _, p := range []string{"/Photos/2024", "/new.png"} {
-		phone.want(207, "PROPPATCH", files+p, `<D:propertyupdate xmlns:D="DAV:"><D:set><D:prop><oc:favorite xmlns:oc="http://owncloud.org/ns">1</oc:favorite></D:prop></D:set></D:propertyupdate>`)
+		phone.expectStatus(207, "PROPPATCH", userFilesPath+p, `<D:propertyupdate xmlns:D="DAV:"><D:set><D:prop><oc:favorite xmlns:oc="http://owncloud.org/ns">1</oc:favorite></D:prop></D:set></D:propertyupdate>`)
 	}
-	id := phone.want(207, "PROPFIND", files+"/Photos/old.JPG", propfind("oc:fileid"), "Depth", "0").rows(t)[0]["oc:fileid"]
+	id := phone.expectStatus(207, "PROPFIND", userFilesPath+"/Photos/old.JPG", propfindBody("oc:fileid"), "Depth", "0").parseRows(t)[0]["oc:fileid"]
 	for _, c := range []struct{ name, where, rest, want string }{
-		{"the gallery", media, newestFirst, "/new.png /Photos/2024/Küken.heic /Photos/2024/film.mov /Photos/old.JPG"},
-		{"its first page", media, newestFirst + "<d:limit><d:nresults>2</d:nresults></d:limit>", "/new.png /Photos/2024/Küken.heic"},
-		{"between two times", "<d:and>" + compare("lt", "d:getlastmodified", "1700000004") + compare("gt", "d:getlastmodified", "1700000000") + media + "</d:and>", newestFirst, "/Photos/2024/Küken.heic /Photos/2024/film.mov"},
-		{"favourites", compare("eq", "oc:favorite", "yes"), "<d:orderby/>", "/Photos/2024/ /new.png"},
-		{"a name", compare("like", "d:displayname", "%kuken%"), "<d:orderby/>", "/Photos/2024/Küken.heic"},
-		{"folders", "<d:and><d:is-collection/>" + compare("like", "d:displayname", "%o%") + "</d:and>", "", "/Photos/"},
-		{"an id", compare("eq", "oc:fileid", id), "", "/Photos/old.JPG"},
-		{"nobody's id", compare("eq", "oc:fileid", "12"), "", ""},
+		{"the gallery", mediaTypeCondition, orderNewestFirst, "/new.png /Photos/2024/Küken.heic /Photos/2024/film.mov /Photos/old.JPG"},
+		{"its first page", mediaTypeCondition, orderNewestFirst + "<d:limit><d:nresults>2</d:nresults></d:limit>", "/new.png /Photos/2024/Küken.heic"},
+		{"between two times", "<d:and>" + comparisonXML("lt", "d:getlastmodified", "1700000004") + comparisonXML("gt", "d:getlastmodified", "1700000000") + mediaTypeCondition + "</d:and>", orderNewestFirst, "/Photos/2024/Küken.heic /Photos/2024/film.mov"},
+		{"favourites", comparisonXML("eq", "oc:favorite", "yes"), "<d:orderby/>", "/Photos/2024/ /new.png"},
+		{"a name", comparisonXML("like", "d:displayname", "%kuken%"), "<d:orderby/>", "/Photos/2024/Küken.heic"},
+		{"folders", "<d:and><d:is-collection/>" + comparisonXML("like", "d:displayname", "%o%") + "</d:and>", "", "/Photos/"},
+		{"an id", comparisonXML("eq", "oc:fileid", id), "", "/Photos/old.JPG"},
+		{"nobody's id", comparisonXML("eq", "oc:fileid", "12"), "", ""},
 	} {
-		got := paths(phone.want(207, "SEARCH", "/remote.php/dav", searchFor(androidProps, "/files/mia", c.where, c.rest), "Content-Type", "text/xml").android(t))
+		got := rowPaths(phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody(androidProps, "/files/mia", c.where, c.rest), "Content-Type", "text/xml").androidRows(t))
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: %q, want %s", c.name, got, c.want)
 		}
 	}
-	found := phone.want(200, "GET", "/ocs/v2.php/search/providers/files/search?format=json&term=old", "")
-	if found.at("ocs/data/entries/0/attributes/path") != "/Photos/old.JPG" || found.at("ocs/data/entries/0/attributes/fileId") != id {
+	found := phone.expectStatus(200, "GET", "/ocs/v2.php/search/providers/files/search?format=json&term=old", "")
+	if found.jsonValue("ocs/data/entries/0/attributes/path") != "/Photos/old.JPG" || found.jsonValue("ocs/data/entries/0/attributes/fileId") != id {
 		t.Errorf("the search field: %s", found.Body)
 	}
 }
 
-func TestAndroidsTrash(t *testing.T) {
-	phone := newWorld(t).app(androidAgent)
-	phone.someFiles()
+func TestAndroid_Trash(t *testing.T) {
+	phone := newTestEnv(t).newClient(androidAgent)
+	phone.uploadSampleFiles()
 	const trash = "/remote.php/dav/trashbin/mia/trash"
-	list := func() map[string]row {
-		byPlace := map[string]row{}
-		asked := propfind("d:resourcetype d:getcontenttype d:getcontentlength oc:size oc:id nc:trashbin-filename nc:trashbin-original-location nc:trashbin-deletion-time")
-		for _, r := range phone.want(207, "PROPFIND", trash+"/", asked, "Depth", "1").android(t)[1:] { // the first is the trash
-			byPlace[r["nc:trashbin-original-location"]] = r
+	list := func() map[string]propRow {
+		byLocation := map[string]propRow{}
+		asked := propfindBody("d:resourcetype d:getcontenttype d:getcontentlength oc:size oc:id nc:trashbin-filename nc:trashbin-original-location nc:trashbin-deletion-time")
+		for _, r := range phone.expectStatus(207, "PROPFIND", trash+"/", asked, "Depth", "1").androidRows(t)[1:] { // the first is the trash
+			byLocation[r["nc:trashbin-original-location"]] = r
 		}
-		return byPlace
+		return byLocation
 	}
 	for _, p := range []string{"/Photos/old.JPG", "/Photos/2024/", "/new.png"} {
-		phone.want(204, "DELETE", files+p, "")
+		phone.expectStatus(204, "DELETE", userFilesPath+p, "")
 	}
 	removed := list()
 	if r := removed["Photos/old.JPG"]; len(removed) != 3 || r["nc:trashbin-filename"] != "old.JPG" || r["nc:trashbin-deletion-time"] < "17" {
 		t.Fatalf("the trash: %q", removed)
 	}
-	if got := phone.want(http.StatusForbidden, "PROPFIND", removed["Photos/2024"]["href"], "", "Depth", "1"); !strings.Contains(got.Body.String(), "Bring it back first") {
+	if got := phone.expectStatus(http.StatusForbidden, "PROPFIND", removed["Photos/2024"]["href"], "", "Depth", "1"); !strings.Contains(got.Body.String(), "Bring it back first") {
 		t.Errorf("a look into a removed folder: %s", got.Body)
 	}
-	phone.want(201, "MOVE", removed["Photos/2024"]["href"], "", "Destination", "https://hens.example/remote.php/dav/trashbin/mia/restore/2024")
-	phone.holds("/Photos/2024/film.mov", "bytes")
-	phone.want(204, "DELETE", removed["new.png"]["href"], "")
+	phone.expectStatus(201, "MOVE", removed["Photos/2024"]["href"], "", "Destination", "https://hens.example/remote.php/dav/trashbin/mia/restore/2024")
+	phone.assertFileContent("/Photos/2024/film.mov", "bytes")
+	phone.expectStatus(204, "DELETE", removed["new.png"]["href"], "")
 	if left := list(); len(left) != 1 || left["Photos/old.JPG"] == nil {
 		t.Errorf("one came back, one went for good: %q", left)
 	}
-	phone.want(204, "DELETE", trash, "")
-	phone.want(204, "DELETE", trash, "")
+	phone.expectStatus(204, "DELETE", trash, "")
+	phone.expectStatus(204, "DELETE", trash, "")
 	if left := list(); len(left) != 0 {
 		t.Errorf("the trash was emptied: %q", left)
 	}

@@ -12,165 +12,165 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// files answers for the person's files. Lists are this door's own; the rest is WebDAV as at /dav/, with the apps' headers.
-func (q *request) files() error {
-	root := oldRoot
+// serveFiles answers for the person's files. Lists are this door's own; the rest is WebDAV as at /dav/, with the apps' headers.
+func (q *request) serveFiles() error {
+	root := legacyFilesRoot
 	if q.path == filesRoot { // the desktop app asks here how to log in
 		root = filesRoot
-	} else if q.below(filesRoot) {
+	} else if q.isBelow(filesRoot) {
 		var err error
-		if root, _, err = q.own(filesRoot, q.path); err != nil {
+		if root, _, err = q.splitUserPath(filesRoot, q.path); err != nil {
 			return err
 		}
 	}
-	m := q.mount(root)
-	p, err := m.Inside(q.r.URL.Path)
+	m := q.davMount(root)
+	p, err := m.RelativePath(q.r.URL.Path)
 	if err != nil {
 		return err
 	}
 	if q.r.Method == "COPY" || q.r.Method == "MOVE" {
-		if _, to, err := q.destination(); err == nil { // else package dav says what is wrong
+		if _, to, err := q.parseDestination(); err == nil { // else package dav says what is wrong
 			p = to
 		}
 	}
-	if p, err = q.enter(p); err != nil {
+	if p, err = q.enterMount(p); err != nil {
 		return err
 	}
 	if q.r.Method != "PROPFIND" { // a listing has a stricter check of its own
-		if err := dav.CatchUp(q.w, q.r, q.in.Files); err != nil {
+		if err := dav.WaitForFreshData(q.w, q.r, q.mount.Files); err != nil {
 			return err
 		}
 	}
 	switch q.r.Method {
 	case "PROPFIND":
-		return q.list(root, p)
+		return q.servePropfind(root, p)
 	case "REPORT":
-		return q.favourites(root, p)
+		return q.serveFavourites(root, p)
 	case http.MethodGet, http.MethodHead:
-		if done, err := q.describe(p); done || err != nil {
+		if handled, err := q.serveFolderHeaders(p); handled || err != nil {
 			return err
 		}
 	case "PROPPATCH":
-		if done, err := q.giveHeart(p); done || err != nil {
+		if handled, err := q.handleFavouritePatch(p); handled || err != nil {
 			return err
 		}
 	case http.MethodPut:
-		if err := q.makeFolders(p); err != nil {
+		if err := q.autoCreateParents(p); err != nil {
 			return err
 		}
 	}
-	return q.dav.Serve(q.w, q.r, m)
+	return q.dav.ServeMount(q.w, q.r, m)
 }
 
-// mount is the person's files below root, and below the other paths that they have.
-func (q *request) mount(root string) *dav.Mount {
+// davMount is the person's files below root, and below the other paths that they have.
+func (q *request) davMount(root string) *dav.Mount {
 	find := func(p string) (*space.FS, string, error) {
-		in, _, err := q.place(p)
-		return in.Files, in.Folder(), err
+		in, _, err := q.resolveMount(p)
+		return in.Files, in.FolderName(), err
 	}
-	return &dav.Mount{Roots: []string{root, filesRoot + "/" + q.who.inPaths(), oldRoot}, Account: q.who.ID, Find: find, Wrote: q.wrote}
+	return &dav.Mount{RootPaths: []string{root, filesRoot + "/" + q.user.urlLogin(), legacyFilesRoot}, Account: q.user.ID, FindSpace: find, OnWrite: q.afterWrite}
 }
 
-// describe sets the headers by which apps know a file. It answers for a folder: they ask so whether it is there.
-func (q *request) describe(p string) (done bool, _ error) {
-	list, err := q.entries(p, mounts.Wish{})
+// serveFolderHeaders sets the headers by which apps know a file. It answers for a folder: they ask so whether it is there.
+func (q *request) serveFolderHeaders(p string) (handled bool, _ error) {
+	list, err := q.listEntries(p, mounts.ListOptions{})
 	if err != nil {
 		return false, err
 	}
 	info := list[0].Info
-	if info.Dir {
-		q.identify(info)
+	if info.IsDir {
+		q.setIdentityHeaders(info)
 		q.w.WriteHeader(http.StatusOK)
 	}
-	return info.Dir, nil
+	return info.IsDir, nil
 }
 
-func (q *request) identify(info space.Info) {
-	head := q.w.Header()
-	head.Set("OC-FileId", q.in.LongID(info.Node))
+func (q *request) setIdentityHeaders(info space.Info) {
+	header := q.w.Header()
+	header.Set("OC-FileId", q.mount.LongFileID(info.NodeID))
 	if tag := info.ETag(); tag != "" {
-		head.Set("ETag", tag)
-		head.Set("OC-ETag", tag)
+		header.Set("ETag", tag)
+		header.Set("OC-ETag", tag)
 	}
 }
 
-// makeFolders makes those above a file, where a phone asks for it: its photos go into folders by month.
-func (q *request) makeFolders(p string) error {
+// autoCreateParents makes those above a file, where a phone asks for it: its photos go into folders by month.
+func (q *request) autoCreateParents(p string) error {
 	if q.r.Header.Get("X-NC-WebDAV-Auto-Mkcol") != "1" {
 		return nil
 	}
 	dir, _ := space.Split(p)
-	if _, err := q.in.Files.Stat(q.r.Context(), dir); !errors.Is(err, space.ErrNotFound) {
+	if _, err := q.mount.Files.Stat(q.r.Context(), dir); !errors.Is(err, space.ErrNotFound) {
 		return nil // the write says what is wrong
 	}
 	at := ""
 	for name := range strings.SplitSeq(dir[1:], "/") {
 		at += "/" + name
-		if _, err := q.in.Files.Mkdir(q.r.Context(), at, space.WriteOptions{}); err != nil && !errors.Is(err, space.ErrExists) {
+		if _, err := q.mount.Files.Mkdir(q.r.Context(), at, space.WriteOptions{}); err != nil && !errors.Is(err, space.ErrExists) {
 			return err
 		}
 	}
 	return nil
 }
 
-// wrote tells the app what stands at a path after its write; the desktop fails without it.
-func (q *request) wrote(p string, a space.Answer) error {
+// afterWrite tells the app what stands at a path after its write; the desktop fails without it.
+func (q *request) afterWrite(p string, a space.WriteResult) error {
 	if q.r.Method == http.MethodDelete {
 		return nil
 	}
 	info := a.Info
-	if a.Beside || info.Dir {
+	if a.IsConflictCopy || info.IsDir {
 		// Of a file that went beside its rival the app gets the rival's id and its own ETag: so it fetches the rival.
-		if there, err := q.in.Files.Stat(q.r.Context(), p); err == nil {
-			info.Node, info.Digest = there.Node, there.Digest
+		if existing, err := q.mount.Files.Stat(q.r.Context(), p); err == nil {
+			info.NodeID, info.Digest = existing.NodeID, existing.Digest
 		}
 	}
-	q.identify(info)
-	if q.r.Method != http.MethodPut && !q.below(uploadsRoot) {
+	q.setIdentityHeaders(info)
+	if q.r.Method != http.MethodPut && !q.isBelow(uploadsRoot) {
 		return nil
 	}
-	if !q.in.IsAlbum() {
-		q.noteApp()
+	if !q.mount.IsAlbum() {
+		q.recordAppUpload()
 	}
-	if q.visit == nil {
+	if q.guard == nil {
 		return nil
 	}
-	return q.visit.Stored(a.Kept)
+	return q.guard.AcknowledgeWrite(a.Copies)
 }
 
-// noteApp has the space say that an app sends files. A box looks once for each person.
-func (q *request) noteApp() {
-	if !q.onlyLooks() && !syncguard.Desktop(q.r) {
+// recordAppUpload has the space say that an app sends files. A box looks once for each person.
+func (q *request) recordAppUpload() {
+	if !q.isPhoneApp() && !syncguard.IsDesktopApp(q.r) {
 		return
 	}
-	if _, looked := q.noted.LoadOrStore(q.who.ID, true); looked {
+	if _, checked := q.appMarkedAccounts.LoadOrStore(q.user.ID, true); checked {
 		return
 	}
-	top, err := q.who.Files.Stat(q.r.Context(), "/")
-	if err == nil && top.Props[space.AppProp] == nil {
-		_, err = q.who.Files.SetProps(q.r.Context(), "/", map[string][]byte{space.AppProp: []byte("1")}, space.WriteOptions{})
+	root, err := q.user.Files.Stat(q.r.Context(), "/")
+	if err == nil && root.Props[space.AppUploadedProp] == nil {
+		_, err = q.user.Files.SetProps(q.r.Context(), "/", map[string][]byte{space.AppUploadedProp: []byte("1")}, space.WriteOptions{})
 	}
 	if err != nil { // with the next file
-		q.noted.Delete(q.who.ID)
+		q.appMarkedAccounts.Delete(q.user.ID)
 	}
 }
 
-// depth returns whether a PROPFIND wants what is in a folder, too.
-func (q *request) depth() (inside bool, _ error) {
+// parseDepth returns whether a PROPFIND wants what is in a folder, too.
+func (q *request) parseDepth() (withChildren bool, _ error) {
 	switch q.r.Header.Get("Depth") {
 	case "0":
 		return false, nil
 	case "1", "":
 		return true, nil
 	}
-	return false, &davxml.Refusal{Status: http.StatusForbidden, Condition: "<d:propfind-finite-depth/>"}
+	return false, &davxml.StatusError{Status: http.StatusForbidden, Condition: "<d:propfind-finite-depth/>"}
 }
 
-// propfind reads what a PROPFIND wants.
-func (q *request) propfind() (asked davxml.Asked, inside bool, err error) {
-	body, err := davxml.Read(q.r)
+// parsePropfind reads what a PROPFIND wants.
+func (q *request) parsePropfind() (asked davxml.PropRequest, withChildren bool, err error) {
+	body, err := davxml.ReadBody(q.r)
 	if err == nil {
-		inside, err = q.depth()
+		withChildren, err = q.parseDepth()
 	}
-	return davxml.AskedIn(body), inside, err
+	return davxml.ParsePropRequest(body), withChildren, err
 }

@@ -10,8 +10,8 @@ import (
 
 // The requests of this file, and what must be in the answers, were read in nextcloud/NextcloudKit at 6d21f12.
 
-// iPhoneList names most properties by a namespace of their own, and some that redhen has no prefix for.
-const iPhoneList = `<?xml version="1.0" encoding="UTF-8"?>
+// iPhonePropfindBody names most properties by a namespace of their own, and some that redhen has no prefix for.
+const iPhonePropfindBody = `<?xml version="1.0" encoding="UTF-8"?>
 <d:propfind xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns" xmlns:nc="http://nextcloud.org/ns"><d:prop>
 <d:displayname /><nc:share-download-limits /><d:getlastmodified /><d:getetag /><d:getcontenttype /><d:resourcetype /><d:quota-available-bytes /><d:getcontentlength />
 <permissions xmlns="http://owncloud.org/ns"/><id xmlns="http://owncloud.org/ns"/><fileid xmlns="http://owncloud.org/ns"/><size xmlns="http://owncloud.org/ns"/>
@@ -20,61 +20,61 @@ const iPhoneList = `<?xml version="1.0" encoding="UTF-8"?>
 <share-permissions xmlns="http://open-collaboration-services.org/ns"/><share-permissions xmlns="http://open-cloud-mesh.org/ns"/>
 </d:prop></d:propfind>`
 
-func proppatch(name, value string) string {
-	return `<?xml version="1.0"?><d:propertyupdate` + namespaces + `><d:set><d:prop><` + name + `>` + value + `</` + name + `></d:prop></d:set></d:propertyupdate>`
+func proppatchBody(name, value string) string {
+	return `<?xml version="1.0"?><d:propertyupdate` + xmlNamespaces + `><d:set><d:prop><` + name + `>` + value + `</` + name + `></d:prop></d:set></d:propertyupdate>`
 }
 
-func TestIPhoneLogsInAndOut(t *testing.T) {
-	phone := newWorld(t).app(iPhoneAgent)
-	got := phone.with(password).want(200, "GET", "/ocs/v2.php/core/getapppassword", "", "OCS-APIRequest", "true")
-	if !strings.Contains(got.Body.String(), "<ocs><data><apppassword>"+appSecret+"</apppassword></data>") {
+func TestIPhone_LoginAndLogout(t *testing.T) {
+	phone := newTestEnv(t).newClient(iPhoneAgent)
+	got := phone.withPassword(password).expectStatus(200, "GET", "/ocs/v2.php/core/getapppassword", "", "OCS-APIRequest", "true")
+	if !strings.Contains(got.Body.String(), "<ocs><data><apppassword>"+testAppPassword+"</apppassword></data>") {
 		t.Errorf("it reads XML: %s", got.Body)
 	}
-	phone.want(403, "GET", "/ocs/v2.php/core/getapppassword", "") // a stolen phone makes itself no second password
-	phone.with(password).want(403, "GET", "/ocs/v2.php/core/getapppassword", "", "Sec-Fetch-Site", "cross-site")
+	phone.expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "") // a stolen phone makes itself no second password
+	phone.withPassword(password).expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "", "Sec-Fetch-Site", "cross-site")
 
-	user := phone.want(200, "GET", "/ocs/v2.php/cloud/users/mia", "", "Accept", "application/json")
-	if user.at("ocs/meta/statuscode") != 200.0 || user.at("ocs/data/displayname") != "Mia <M>" {
+	user := phone.expectStatus(200, "GET", "/ocs/v2.php/cloud/users/mia", "", "Accept", "application/json")
+	if user.jsonValue("ocs/meta/statuscode") != 200.0 || user.jsonValue("ocs/data/displayname") != "Mia <M>" {
 		t.Errorf("the user: %s", user.Body)
 	}
-	can := phone.want(200, "GET", "/ocs/v1.php/cloud/capabilities", "", "Accept", "application/json")
-	if can.at("ocs/meta/statuscode") != 100.0 || can.at("ocs/data/version/major") != 31.0 || can.at("ocs/data/capabilities/files/undelete") != true {
-		t.Errorf("the capabilities: %s", can.Body)
+	caps := phone.expectStatus(200, "GET", "/ocs/v1.php/cloud/capabilities", "", "Accept", "application/json")
+	if caps.jsonValue("ocs/meta/statuscode") != 100.0 || caps.jsonValue("ocs/data/version/major") != 31.0 || caps.jsonValue("ocs/data/capabilities/files/undelete") != true {
+		t.Errorf("the capabilities: %s", caps.Body)
 	}
 
-	phone.with(password).want(403, "DELETE", "/ocs/v2.php/core/apppassword", "")
-	phone.want(200, "DELETE", "/ocs/v2.php/core/apppassword", "")
-	if len(phone.ended) != 1 || phone.ended[0] != appSecret {
-		t.Errorf("ended: %q", phone.ended)
+	phone.withPassword(password).expectStatus(403, "DELETE", "/ocs/v2.php/core/apppassword", "")
+	phone.expectStatus(200, "DELETE", "/ocs/v2.php/core/apppassword", "")
+	if len(phone.revoked) != 1 || phone.revoked[0] != testAppPassword {
+		t.Errorf("ended: %q", phone.revoked)
 	}
 }
 
-func TestIPhoneSendsALivePhoto(t *testing.T) {
-	phone := newWorld(t).app(iPhoneAgent)
-	const month = files + "/Photos/2024/07/"
-	phone.want(409, "PUT", month+"IMG_1.HEIC", "photo")
-	put := phone.want(201, "PUT", month+"IMG_1.HEIC", "photo", "X-NC-WebDAV-Auto-Mkcol", "1", "X-OC-MTime", "1720884612.417", "X-OC-CTime", "1720884611.5")
+func TestIPhone_UploadsLivePhoto(t *testing.T) {
+	phone := newTestEnv(t).newClient(iPhoneAgent)
+	const month = userFilesPath + "/Photos/2024/07/"
+	phone.expectStatus(409, "PUT", month+"IMG_1.HEIC", "photo")
+	put := phone.expectStatus(201, "PUT", month+"IMG_1.HEIC", "photo", "X-NC-WebDAV-Auto-Mkcol", "1", "X-OC-MTime", "1720884612.417", "X-OC-CTime", "1720884611.5")
 	if h := put.Header(); h.Get("OC-FileId") == "" || h.Get("OC-ETag") == "" || h.Get("X-OC-MTime") != "accepted" || h.Get("Redhen-Kept") != "2" {
 		t.Errorf("the answer: %q", h)
 	}
 
 	const folder = "/remote.php/dav/uploads/mia/6F9619FF-8B86-D011-B42D-00C04FC964FF"
 	headers := []string{"Destination", "https://hens.example" + month + "IMG_1.MOV", "OC-Total-Length", "11"}
-	phone.want(404, "PROPFIND", folder, iPhoneList, "Depth", "0")
-	phone.want(201, "MKCOL", folder, "", headers...)
+	phone.expectStatus(404, "PROPFIND", folder, iPhonePropfindBody, "Depth", "0")
+	phone.expectStatus(201, "MKCOL", folder, "", headers...)
 	for i, part := range strings.Split("a film here", "") {
-		phone.want(201, "PUT", folder+"/"+strings.Fields("1 2 3 4 5 6 7 8 9 10 11")[i], part, headers...)
+		phone.expectStatus(201, "PUT", folder+"/"+strings.Fields("1 2 3 4 5 6 7 8 9 10 11")[i], part, headers...)
 		if i == 9 {
-			phone.want(400, "MOVE", folder+"/.file", "", headers...)
+			phone.expectStatus(400, "MOVE", folder+"/.file", "", headers...)
 		}
 	}
-	phone.want(412, "MOVE", folder+"/.file", "", append(headers, "If-Match", `"gone"`)...)
-	moved := phone.want(201, "MOVE", folder+"/.file", "", append(headers, "Overwrite", "T", "X-OC-MTime", "1720884612.417")...)
-	phone.holds("/Photos/2024/07/IMG_1.MOV", "a film here")
+	phone.expectStatus(412, "MOVE", folder+"/.file", "", append(headers, "If-Match", `"gone"`)...)
+	moved := phone.expectStatus(201, "MOVE", folder+"/.file", "", append(headers, "Overwrite", "T", "X-OC-MTime", "1720884612.417")...)
+	phone.assertFileContent("/Photos/2024/07/IMG_1.MOV", "a film here")
 
-	phone.want(207, "PROPPATCH", month+"IMG_1.HEIC", proppatch("nc:metadata-files-live-photo", "4711"))
-	list := phone.want(207, "PROPFIND", month, iPhoneList, "Depth", "1")
-	rows := list.rows(t)
+	phone.expectStatus(207, "PROPPATCH", month+"IMG_1.HEIC", proppatchBody("nc:metadata-files-live-photo", "4711"))
+	list := phone.expectStatus(207, "PROPFIND", month, iPhonePropfindBody, "Depth", "1")
+	rows := list.parseRows(t)
 	_, isFolder := rows[0]["d:resourcetype d:collection"]
 	if len(rows) != 3 || !isFolder || rows[0]["oc:size"] != "16" || rows[0]["d:quota-available-bytes"] != "75" {
 		t.Fatalf("the list: %q", rows)
@@ -90,51 +90,51 @@ func TestIPhoneSendsALivePhoto(t *testing.T) {
 	}
 }
 
-func TestIPhoneSearches(t *testing.T) {
-	phone := newWorld(t).app(iPhoneAgent)
-	phone.someFiles()
+func TestIPhone_Search(t *testing.T) {
+	phone := newTestEnv(t).newClient(iPhoneAgent)
+	phone.uploadSampleFiles()
 	between := func(prop, from, until string) string {
-		return "<d:and>" + media + "<d:or><d:and>" + compare("lt", prop, until) + compare("gt", prop, from) + "</d:and></d:or></d:and>"
+		return "<d:and>" + mediaTypeCondition + "<d:or><d:and>" + comparisonXML("lt", prop, until) + comparisonXML("gt", prop, from) + "</d:and></d:or></d:and>"
 	}
 	for _, c := range []struct{ name, scope, where, want string }{
 		{"for ever", "/files/mia", between("d:getlastmodified", "0001-01-01T00:53:28+00:53", "4001-01-01T01:00:00+01:00"), "/new.png /Photos/2024/Küken.heic /Photos/2024/film.mov /Photos/old.JPG"},
 		{"its folder", "/files/mia/Photos/2024", between("d:getlastmodified", "2023-11-14T23:13:20+01:00", "2023-11-14T23:13:23+01:00"), "/Photos/2024/film.mov"},
 		{"when taken", "/files/mia/Photos", between("nc:metadata-photos-original_date_time", "-62135769600", "1700000002"), "/Photos/2024/film.mov /Photos/old.JPG"},
 	} {
-		got := paths(phone.want(207, "SEARCH", "/remote.php/dav", searchFor("oc:fileid", c.scope, c.where, newestFirst)).rows(t))
+		got := rowPaths(phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody("oc:fileid", c.scope, c.where, orderNewestFirst)).parseRows(t))
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: %q, want %s", c.name, got, c.want)
 		}
 	}
 
 	for p, star := range map[string]string{"/new.png": "1", "/Photos/old.JPG": "0"} {
-		phone.want(207, "PROPPATCH", files+p, proppatch("oc:favorite", star))
+		phone.expectStatus(207, "PROPPATCH", userFilesPath+p, proppatchBody("oc:favorite", star))
 	}
-	rows := phone.want(207, "REPORT", files, `<oc:filter-files`+namespaces+`>`+props("oc:favorite")+`<oc:filter-rules><oc:favorite>1</oc:favorite></oc:filter-rules></oc:filter-files>`).rows(t)
-	if len(rows) != 1 || rows[0]["href"] != files+"/new.png" || rows[0]["oc:favorite"] != "1" {
+	rows := phone.expectStatus(207, "REPORT", userFilesPath, `<oc:filter-files`+xmlNamespaces+`>`+propElement("oc:favorite")+`<oc:filter-rules><oc:favorite>1</oc:favorite></oc:filter-rules></oc:filter-files>`).parseRows(t)
+	if len(rows) != 1 || rows[0]["href"] != userFilesPath+"/new.png" || rows[0]["oc:favorite"] != "1" {
 		t.Errorf("favourites: %q", rows)
 	}
 }
 
-func TestANoticeThatWasWipedAwayComesBackAfterAWeek(t *testing.T) {
-	phone := newWorld(t).app(iPhoneAgent)
-	phone.notices = []status.Notice{{Key: "a", Head: "Elm Road is away.", Text: "Nothing is lost.", Path: "/circle"}, {Key: "b", Head: "A box asks."}}
+func TestNotifications_DismissedNoticeReturnsAfterAWeek(t *testing.T) {
+	phone := newTestEnv(t).newClient(iPhoneAgent)
+	phone.notices = []status.Notification{{Key: "a", Title: "Elm Road is away.", Text: "Nothing is lost.", Path: "/circle"}, {Key: "b", Title: "A box asks."}}
 	const at = "/ocs/v2.php/apps/notifications/api/v2/notifications"
-	first := func() answer { return phone.want(200, "GET", at, "", "Accept", "application/json") }
-	got := first()
-	if _, err := time.Parse(time.RFC3339, got.at("ocs/data/0/datetime").(string)); err != nil || got.at("ocs/data/0/message") != "Nothing is lost." || got.at("ocs/data/0/link") != "https://hens.example/circle" {
+	fetch := func() response { return phone.expectStatus(200, "GET", at, "", "Accept", "application/json") }
+	got := fetch()
+	if _, err := time.Parse(time.RFC3339, got.jsonValue("ocs/data/0/datetime").(string)); err != nil || got.jsonValue("ocs/data/0/message") != "Nothing is lost." || got.jsonValue("ocs/data/0/link") != "https://hens.example/circle" {
 		t.Errorf("the list: %v, %s", err, got.Body)
 	}
-	phone.want(200, "DELETE", at+"/"+got.at("ocs/data/0/object_id").(string), "")
-	if got := first(); got.at("ocs/data/0/subject") != "A box asks." {
+	phone.expectStatus(200, "DELETE", at+"/"+got.jsonValue("ocs/data/0/object_id").(string), "")
+	if got := fetch(); got.jsonValue("ocs/data/0/subject") != "A box asks." {
 		t.Errorf("one was wiped away: %s", got.Body)
 	}
-	phone.want(200, "DELETE", at, "")
-	if got := first(); !strings.Contains(got.Body.String(), `"data":[]`) {
+	phone.expectStatus(200, "DELETE", at, "")
+	if got := fetch(); !strings.Contains(got.Body.String(), `"data":[]`) {
 		t.Errorf("all were wiped away: %s", got.Body)
 	}
-	phone.store.Advance(7*24*time.Hour + time.Minute)
-	if got := first(); got.at("ocs/data/0/subject") != "Elm Road is away." {
+	phone.store.AdvanceClock(7*24*time.Hour + time.Minute)
+	if got := fetch(); got.jsonValue("ocs/data/0/subject") != "Elm Road is away." {
 		t.Errorf("a week later: %s", got.Body)
 	}
 }

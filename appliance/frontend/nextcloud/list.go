@@ -15,81 +15,81 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// list answers a PROPFIND.
-func (q *request) list(root, p string) error {
-	asked, inside, err := q.propfind()
+// servePropfind answers a PROPFIND.
+func (q *request) servePropfind(root, p string) error {
+	asked, withChildren, err := q.parsePropfind()
 	if err != nil {
 		return err
 	}
-	if q.visit != nil && inside && q.atTop(p) {
-		q.tree.Visit(q.visit)
+	if q.guard != nil && withChildren && q.isAlbumParent(p) {
+		q.tree.AttachAlbums(q.guard)
 	}
-	if err := q.admit(q.purpose(asked, inside)); err != nil {
+	if err := q.admitListing(q.listingKind(asked, withChildren)); err != nil {
 		return err
 	}
-	list, err := q.entries(p, mounts.Wish{Inside: inside, Sizes: wantsSizes(asked)})
+	list, err := q.listEntries(p, mounts.ListOptions{WithChildren: withChildren, WithSizes: wantsSizes(asked)})
 	if err != nil {
 		return err
 	}
-	if slices.Contains(asked.Names, star()) {
-		q.addStars(list)
+	if slices.Contains(asked.Names, favouritePropName()) {
+		q.markFavourites(list)
 	}
-	return q.tell(root, asked, list)
+	return q.writeMultistatus(root, asked, list)
 }
 
-// atTop reports whether a path of the request's space is the folder in which the albums stand. For rclone they do not:
+// isAlbumParent reports whether a path of the request's space is the folder in which the albums stand. For rclone they do not:
 // it is told to make a folder equal to another, and would empty them for everybody. By their names it reaches them.
-func (q *request) atTop(p string) bool {
-	return p == "/" && !q.in.IsAlbum() && !strings.HasPrefix(q.r.UserAgent(), "rclone/")
+func (q *request) isAlbumParent(p string) bool {
+	return p == "/" && !q.mount.IsAlbum() && !strings.HasPrefix(q.r.UserAgent(), "rclone/")
 }
 
-func (q *request) entries(p string, w mounts.Wish) ([]mounts.Entry, error) {
-	if q.atTop(p) {
-		return q.tree.Top(q.r.Context(), w, q.cfg.Now())
+func (q *request) listEntries(p string, opts mounts.ListOptions) ([]mounts.Entry, error) {
+	if q.isAlbumParent(p) {
+		return q.tree.ListRoot(q.r.Context(), opts, q.cfg.Now())
 	}
-	return q.in.List(q.r.Context(), p, w)
+	return q.mount.List(q.r.Context(), p, opts)
 }
 
-func wantsSizes(asked davxml.Asked) bool {
-	return slices.Contains(asked.Names, davxml.Name(davxml.OwnCloud, "size"))
+func wantsSizes(asked davxml.PropRequest) bool {
+	return slices.Contains(asked.Names, davxml.Name(davxml.NamespaceOwnCloud, "size"))
 }
 
-// purpose says what the app does with a list.
-func (q *request) purpose(asked davxml.Asked, inside bool) syncguard.Ask {
+// listingKind says what the app does with a list.
+func (q *request) listingKind(asked davxml.PropRequest, withChildren bool) syncguard.ListingKind {
 	switch {
-	case !syncguard.Desktop(q.r):
-		return syncguard.List
-	case !inside:
-		return syncguard.Glance
-	case slices.Contains(asked.Names, davxml.Name(davxml.OwnCloud, "data-fingerprint")):
-		return syncguard.Top
+	case !syncguard.IsDesktopApp(q.r):
+		return syncguard.RegularListing
+	case !withChildren:
+		return syncguard.ChangePoll
+	case slices.Contains(asked.Names, davxml.Name(davxml.NamespaceOwnCloud, "data-fingerprint")):
+		return syncguard.SyncRunStart
 	}
-	return syncguard.List
+	return syncguard.RegularListing
 }
 
-// roomPatience bounds the counting of the room for one list.
-const roomPatience = 3 * time.Second
+// usageTimeout bounds the counting of the room for one list.
+const usageTimeout = 3 * time.Second
 
-// tell answers with the properties of files.
-func (q *request) tell(root string, asked davxml.Asked, list []mounts.Entry) error {
-	ctx, end := context.WithTimeout(q.r.Context(), roomPatience)
-	defer end()
-	l := listing{request: q, usage: sync.OnceValues(func() (space.Usage, error) { return q.in.Files.Usage(ctx) })}
-	a := davxml.Begin(q.w, asked)
-	usual := usualProps()
+// writeMultistatus answers with the properties of files.
+func (q *request) writeMultistatus(root string, asked davxml.PropRequest, list []mounts.Entry) error {
+	ctx, cancel := context.WithTimeout(q.r.Context(), usageTimeout)
+	defer cancel()
+	l := propResolver{request: q, usage: sync.OnceValues(func() (space.Usage, error) { return q.mount.Files.Usage(ctx) })}
+	a := davxml.BeginMultistatus(q.w, asked)
+	defaults := defaultProps()
 	for _, e := range list {
-		a.Response(hrefOf(root+e.Place(), e.Dir), usual, func(n xml.Name) (string, bool) { return l.prop(e, n) })
+		a.WriteResponse(entryHref(root+e.TreePath(), e.IsDir), defaults, func(n xml.Name) (string, bool) { return l.propValue(e, n) })
 	}
 	a.End()
 	return nil
 }
 
-// hrefOf ends the path of a folder with one slash.
-func hrefOf(p string, dir bool) string {
+// entryHref ends the path of a folder with one slash.
+func entryHref(p string, dir bool) string {
 	if dir {
 		return strings.TrimSuffix(p, "/") + "/"
 	}
 	return p
 }
 
-func number(n int64) string { return strconv.FormatInt(n, 10) }
+func formatInt(n int64) string { return strconv.FormatInt(n, 10) }

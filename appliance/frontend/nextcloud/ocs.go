@@ -14,70 +14,70 @@ import (
 	"redhen/appliance/frontend/davxml"
 )
 
-// object is one of JSON. Its values are objects, []any, and what fmt prints alike in JSON and XML.
-type object = map[string]any
+// jsonObject is one of JSON. Its values are objects, []any, and what fmt prints alike in JSON and XML.
+type jsonObject = map[string]any
 
-// ocs answers the apps' own API, of which both versions have the same addresses.
-func (q *request) ocs() error {
+// serveOCS answers the apps' own API, of which both versions have the same addresses.
+func (q *request) serveOCS() error {
 	version, rest, _ := strings.Cut(strings.TrimPrefix(q.path, "/ocs/"), "/")
 	if version != "v1.php" && version != "v2.php" {
-		return errUnknown
+		return errNotSupported
 	}
-	var answer func() (any, error)
-	switch asked := q.r.Method + " /" + rest; {
-	case asked == "GET /cloud/capabilities":
-		q.tellOCS(http.StatusOK, "OK", capabilities(q.origin(), q.words()))
+	var handler func() (any, error)
+	switch endpoint := q.r.Method + " /" + rest; {
+	case endpoint == "GET /cloud/capabilities":
+		q.writeOCS(http.StatusOK, "OK", capabilities(q.origin(), q.translator()))
 		return nil
-	case asked == "GET /cloud/user", strings.HasPrefix(asked, "GET /cloud/users/"):
-		answer = q.user
-	case asked == "GET /core/getapppassword":
-		answer = q.appPassword
-	case asked == "DELETE /core/apppassword":
-		answer = q.endApp
-	case asked == "GET /search/providers":
-		answer = q.providers
-	case asked == "GET /search/providers/files/search":
-		answer = q.byName
-	case asked == "GET "+notifications:
-		answer = q.notifications
-	case space.Within(asked, "DELETE "+notifications):
-		answer = q.dismiss
+	case endpoint == "GET /cloud/user", strings.HasPrefix(endpoint, "GET /cloud/users/"):
+		handler = q.userInfo
+	case endpoint == "GET /core/getapppassword":
+		handler = q.createAppPassword
+	case endpoint == "DELETE /core/apppassword":
+		handler = q.revokeAppPassword
+	case endpoint == "GET /search/providers":
+		handler = q.searchProviders
+	case endpoint == "GET /search/providers/files/search":
+		handler = q.searchByName
+	case endpoint == "GET "+notificationsPath:
+		handler = q.listNotifications
+	case space.IsWithin(endpoint, "DELETE "+notificationsPath):
+		handler = q.dismissNotifications
 	default:
-		return errUnknown
+		return errNotSupported
 	}
-	return q.loggedIn(func() error {
-		data, err := answer()
+	return q.withAuth(func() error {
+		data, err := handler()
 		if err == nil {
-			q.tellOCS(http.StatusOK, "OK", data)
+			q.writeOCS(http.StatusOK, "OK", data)
 		}
 		return err
 	})
 }
 
-// tellOCS answers in the envelope of that API: as JSON where that is asked for, else as XML.
-func (q *request) tellOCS(code int, message string, data any) {
-	meta := object{"status": "ok", "statuscode": code, "message": message}
+// writeOCS answers in the envelope of that API: as JSON where that is asked for, else as XML.
+func (q *request) writeOCS(code int, message string, data any) {
+	meta := jsonObject{"status": "ok", "statuscode": code, "message": message}
 	switch {
 	case code != http.StatusOK:
 		meta["status"] = "failure"
-	case q.below("/ocs/v1.php"):
+	case q.isBelow("/ocs/v1.php"):
 		meta["statuscode"] = 100
 	}
-	envelope := object{"meta": meta, "data": data}
+	envelope := jsonObject{"meta": meta, "data": data}
 	if format := q.r.URL.Query().Get("format"); format == "json" || format == "" && strings.Contains(q.r.Header.Get("Accept"), "json") {
-		q.json(code, object{"ocs": envelope})
+		q.writeJSON(code, jsonObject{"ocs": envelope})
 		return
 	}
 	b := bytes.NewBufferString(`<?xml version="1.0"?>` + "\n")
 	writeXML(b, "ocs", envelope)
-	q.send(code, davxml.ContentType, b.Bytes())
+	q.writeWithETag(code, davxml.ContentType, b.Bytes())
 }
 
 func writeXML(b *bytes.Buffer, name string, value any) {
 	b.WriteString("<" + name + ">")
 	switch v := value.(type) {
 	case nil:
-	case object:
+	case jsonObject:
 		for _, key := range slices.Sorted(maps.Keys(v)) {
 			writeXML(b, key, v[key])
 		}
@@ -86,26 +86,26 @@ func writeXML(b *bytes.Buffer, name string, value any) {
 			writeXML(b, "element", each)
 		}
 	default:
-		b.WriteString(davxml.Text(fmt.Sprint(v)))
+		b.WriteString(davxml.EscapeText(fmt.Sprint(v)))
 	}
 	b.WriteString("</" + name + ">")
 }
 
-func (q *request) json(code int, o object) {
+func (q *request) writeJSON(code int, o jsonObject) {
 	b, err := json.Marshal(o)
 	if err != nil {
 		panic(err) // the values are ours
 	}
-	q.send(code, "application/json; charset=utf-8", b)
+	q.writeWithETag(code, "application/json; charset=utf-8", b)
 }
 
-// send saves an app the body that it has already: they ask the same every minute.
-func (q *request) send(code int, contentType string, body []byte) {
-	head := q.w.Header()
-	head.Set("Content-Type", contentType)
+// writeWithETag saves an app the body that it has already: they ask the same every minute.
+func (q *request) writeWithETag(code int, contentType string, body []byte) {
+	header := q.w.Header()
+	header.Set("Content-Type", contentType)
 	if code == http.StatusOK {
 		tag := fmt.Sprintf(`"%.12x"`, sha256.Sum256(body))
-		if head.Set("ETag", tag); q.r.Header.Get("If-None-Match") == tag {
+		if header.Set("ETag", tag); q.r.Header.Get("If-None-Match") == tag {
 			q.w.WriteHeader(http.StatusNotModified)
 			return
 		}

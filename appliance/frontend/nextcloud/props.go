@@ -16,115 +16,115 @@ import (
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
-// listing is what the properties of one answer tell beyond each file itself.
-type listing struct {
+// propResolver is what the properties of one answer tell beyond each file itself.
+type propResolver struct {
 	*request
 	usage func() (space.Usage, error)
 }
 
-// usualProps are told to whoever names none.
-func usualProps() (names []xml.Name) {
+// defaultProps are told to whoever names none.
+func defaultProps() (names []xml.Name) {
 	for _, local := range strings.Fields("resourcetype displayname getetag getlastmodified getcontentlength getcontenttype quota-used-bytes quota-available-bytes") {
-		names = append(names, davxml.Name(davxml.DAV, local))
+		names = append(names, davxml.Name(davxml.NamespaceDAV, local))
 	}
 	for _, local := range strings.Fields("id fileid permissions") {
-		names = append(names, davxml.Name(davxml.OwnCloud, local))
+		names = append(names, davxml.Name(davxml.NamespaceOwnCloud, local))
 	}
 	return names
 }
 
-// prop returns a property of a file. No number is ever empty: Android would crash.
-func (l listing) prop(i mounts.Entry, n xml.Name) (value string, ok bool) {
+// propValue returns a property of a file. No number is ever empty: Android would crash.
+func (l propResolver) propValue(i mounts.Entry, n xml.Name) (value string, ok bool) {
 	switch n.Space {
-	case davxml.DAV:
+	case davxml.NamespaceDAV:
 		value, ok = l.davProp(i, n.Local)
-	case davxml.OwnCloud:
+	case davxml.NamespaceOwnCloud:
 		value, ok = l.ownCloudProp(i, n.Local)
-	case davxml.Nextcloud:
+	case davxml.NamespaceNextcloud:
 		value, ok = nextcloudProp(i, n.Local)
 	}
 	if !ok { // such as which film belongs to a live photo
-		value, ok = dav.Stored(i.Info, n)
+		value, ok = dav.DeadPropValue(i.Info, n)
 		ok = ok && value != "" && !strings.Contains(value, "<") // elements would bring prefixes of their own
 	}
 	return value, ok
 }
 
-func (l listing) davProp(i mounts.Entry, name string) (string, bool) {
+func (l propResolver) davProp(i mounts.Entry, name string) (string, bool) {
 	switch name {
 	case "resourcetype":
-		if i.Dir {
+		if i.IsDir {
 			return "<d:collection/>", true
 		}
 		return "", true
 	case "displayname":
-		return davxml.Text(cmp.Or(i.Name, l.who.Login)), true
+		return davxml.EscapeText(cmp.Or(i.Name, l.user.Login)), true
 	case "getetag":
 		tag := i.ETag()
-		return davxml.Text(tag), tag != ""
+		return davxml.EscapeText(tag), tag != ""
 	case "getlastmodified":
 		return i.ModTime.UTC().Format(http.TimeFormat), true
 	case "creationdate":
-		return i.Made().UTC().Format(time.RFC3339), true
+		return i.ClientCreationTime().UTC().Format(time.RFC3339), true
 	case "getcontentlength":
-		return number(i.Size), !i.Dir
+		return formatInt(i.Size), !i.IsDir
 	case "getcontenttype":
-		return search.TypeOf(i.Info), !i.Dir
+		return search.MediaType(i.Info), !i.IsDir
 	case "current-user-principal":
-		return davxml.Href(davRoot + "/principals/users/" + l.who.inPaths() + "/"), true
+		return davxml.HrefElement(davRoot + "/principals/users/" + l.user.urlLogin() + "/"), true
 	case "quota-used-bytes", "quota-available-bytes":
-		return l.quota(i, name == "quota-used-bytes")
+		return l.quotaProp(i, name == "quota-used-bytes")
 	}
 	return "", false
 }
 
-func (l listing) quota(i mounts.Entry, used bool) (string, bool) {
-	if !i.Dir {
+func (l propResolver) quotaProp(i mounts.Entry, used bool) (string, bool) {
+	if !i.IsDir {
 		return "", false
 	}
 	u, err := l.usage()
 	if !used {
-		return number(u.Available), err == nil && u.Known
+		return formatInt(u.Available), err == nil && u.Known
 	}
-	if i.Counted {
-		return number(i.Below), true
+	if i.HasFolderSize {
+		return formatInt(i.FolderSize), true
 	}
-	return number(u.Used), err == nil && u.Known && i.In.Space == l.in.Space
+	return formatInt(u.Used), err == nil && u.Known && i.Mount.Space == l.mount.Space
 }
 
-func (l listing) ownCloudProp(i mounts.Entry, name string) (string, bool) {
+func (l propResolver) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 	switch name {
 	case "id":
-		return i.In.LongID(i.Node), true
+		return i.Mount.LongFileID(i.NodeID), true
 	case "fileid":
-		return i.In.ID(i.Node), true
+		return i.Mount.FileID(i.NodeID), true
 	case "permissions":
 		return l.permissions(i), true
 	case "size":
-		return number(i.Below + i.Size), i.Counted || !i.Dir
+		return formatInt(i.FolderSize + i.Size), i.HasFolderSize || !i.IsDir
 	case "favorite":
-		if search.Favourite(i.Info) {
+		if search.IsFavourite(i.Info) {
 			return "1", true
 		}
 		return "0", true
 	case "owner-id":
-		return davxml.Text(i.In.Owner), true
+		return davxml.EscapeText(i.Mount.Owner), true
 	case "owner-display-name":
-		return davxml.Text(i.In.OwnerName), true
+		return davxml.EscapeText(i.Mount.OwnerName), true
 	case "data-fingerprint":
-		if l.visit != nil {
-			return davxml.Text(l.who.fingerprint(l.visit.Fingerprint())), true
+		if l.guard != nil {
+			return davxml.EscapeText(l.user.dataFingerprint(l.guard.Fingerprint())), true
 		}
-		return davxml.Text(l.who.fingerprint(syncguard.Usual)), true
+		return davxml.EscapeText(l.user.dataFingerprint(syncguard.DefaultFingerprint)), true
 	}
 	return "", false
 }
 
 // permissions let ownCloud's desktop app delete nothing in an album: when the album's folder is deleted on a laptop, it
 // fetches the folder again, and deletes all files in it that it may.
-func (l listing) permissions(i mounts.Entry) string {
-	letters := i.Permissions(l.who.Login)
-	if i.In.IsAlbum() && syncguard.Desktop(l.r) && !strings.Contains(strings.ToLower(l.r.UserAgent()), "nextcloud") {
+func (l propResolver) permissions(i mounts.Entry) string {
+	letters := i.Permissions(l.user.Login)
+	if i.Mount.IsAlbum() && syncguard.IsDesktopApp(l.r) && !strings.Contains(strings.ToLower(l.r.UserAgent()), "nextcloud") {
 		return strings.ReplaceAll(letters, "D", "")
 	}
 	return letters
@@ -133,21 +133,21 @@ func (l listing) permissions(i mounts.Entry) string {
 func nextcloudProp(i mounts.Entry, name string) (string, bool) {
 	switch name {
 	case "has-preview":
-		if !i.Dir && thumbnail.Can(i.Name, i.Size) {
+		if !i.IsDir && thumbnail.MayHaveThumbnail(i.Name, i.Size) {
 			return "true", true
 		}
 		return "false", true
 	case "is-encrypted":
 		return "0", true
 	case "mount-type":
-		if i.In.IsAlbum() {
+		if i.Mount.IsAlbum() {
 			return "shared", true
 		}
 		return "", true
 	case "creation_time":
-		return number(max(i.Made().Unix(), 0)), true
+		return formatInt(max(i.ClientCreationTime().Unix(), 0)), true
 	case "upload_time":
-		return number(max(i.Created.Unix(), 0)), true
+		return formatInt(max(i.Created.Unix(), 0)), true
 	}
 	return "", false
 }

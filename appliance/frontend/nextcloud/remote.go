@@ -14,64 +14,64 @@ import (
 
 // The folders below /remote.php.
 const (
-	davRoot     = "/remote.php/dav"
-	filesRoot   = davRoot + "/files"
-	uploadsRoot = davRoot + "/uploads"
-	trashRoot   = davRoot + "/trashbin"
-	oldRoot     = "/remote.php/webdav" // the person's files, without their name
+	davRoot         = "/remote.php/dav"
+	filesRoot       = davRoot + "/files"
+	uploadsRoot     = davRoot + "/uploads"
+	trashRoot       = davRoot + "/trashbin"
+	legacyFilesRoot = "/remote.php/webdav" // the person's files, without their name
 )
 
-// remote answers in WebDAV.
-func (q *request) remote() error {
+// serveDAV answers in WebDAV.
+func (q *request) serveDAV() error {
 	if q.r.Method == http.MethodOptions {
-		return q.options()
+		return q.serveOptions()
 	}
-	return q.loggedIn(func() error {
-		if !q.onlyLooks() {
-			q.visit = syncguard.Begin(q.w, q.r, q.who.ID, q.who.Marks)
-			q.w = q.visit
+	return q.withAuth(func() error {
+		if !q.isPhoneApp() {
+			q.guard = syncguard.NewGuard(q.w, q.r, q.user.ID, q.user.ReadState)
+			q.w = q.guard
 		}
 		switch {
 		case q.r.Method == "SEARCH":
-			return q.search()
-		case q.below(filesRoot), q.below(oldRoot):
-			return q.files()
-		case q.below(uploadsRoot):
-			return q.uploads()
-		case q.below(trashRoot):
-			return q.trash()
-		case q.path == "/", q.path == davRoot, q.below("/principals"), q.below(davRoot + "/principals"):
-			return q.organizer(false)
-		case q.below(davRoot + "/calendars"), q.below(davRoot + "/addressbooks"):
-			return q.organizer(q.r.Method == "PROPFIND" || q.r.Method == "REPORT")
+			return q.serveSearch()
+		case q.isBelow(filesRoot), q.isBelow(legacyFilesRoot):
+			return q.serveFiles()
+		case q.isBelow(uploadsRoot):
+			return q.serveUploads()
+		case q.isBelow(trashRoot):
+			return q.serveTrash()
+		case q.path == "/", q.path == davRoot, q.isBelow("/principals"), q.isBelow(davRoot + "/principals"):
+			return q.serveOrganizer(false)
+		case q.isBelow(davRoot + "/calendars"), q.isBelow(davRoot + "/addressbooks"):
+			return q.serveOrganizer(q.r.Method == "PROPFIND" || q.r.Method == "REPORT")
 		}
-		return errUnknown
+		return errNotSupported
 	})
 }
 
-// options says what the door can do, whoever asks. Android searches only where SEARCH is allowed.
-func (q *request) options() error {
-	head := q.w.Header()
-	head.Set("Allow", "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, MKCALENDAR, COPY, MOVE, PROPFIND, PROPPATCH, REPORT, SEARCH, LOCK, UNLOCK")
-	head.Set("DAV", "1, 2, 3, extended-mkcol, calendar-access, addressbook")
-	head.Set("DASL", "<DAV:basicsearch>")
-	head.Set("MS-Author-Via", "DAV")
+// serveOptions says what the door can do, whoever asks. Android searches only where SEARCH is allowed.
+func (q *request) serveOptions() error {
+	header := q.w.Header()
+	header.Set("Allow", "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, MKCALENDAR, COPY, MOVE, PROPFIND, PROPPATCH, REPORT, SEARCH, LOCK, UNLOCK")
+	header.Set("DAV", "1, 2, 3, extended-mkcol, calendar-access, addressbook")
+	header.Set("DASL", "<DAV:basicsearch>")
+	header.Set("MS-Author-Via", "DAV")
 	q.w.WriteHeader(http.StatusOK)
 	return nil
 }
 
-// organizer hands a request to the door of calendars and contacts.
-func (q *request) organizer(lists bool) error {
-	if lists {
-		if err := q.admit(syncguard.List); err != nil {
+// serveOrganizer hands a request to the door of calendars and contacts.
+func (q *request) serveOrganizer(isListing bool) error {
+	if isListing {
+		if err := q.admitListing(syncguard.RegularListing); err != nil {
 			return err
 		}
 	}
-	return q.caldav.Serve(caldav.Call{W: q.w, R: q.r, Login: q.who.inPaths(), FullName: q.who.FullName, Files: q.who.Files, Words: q.words()})
+	return q.caldav.Serve(caldav.UserRequest{Writer: q.w, Request: q.r, Login: q.user.urlLogin(), FullName: q.user.FullName, Files: q.user.Files, Translator: q.translator()})
 }
 
-// asksForPrincipal tells a calendar that has only the bare address from Windows, which looks for folders there.
-func (q *request) asksForPrincipal() bool {
+// isPrincipalDiscovery tells a calendar that has only the bare address from Windows, which looks for folders there.
+func (q *request) isPrincipalDiscovery() bool {
 	if q.path != "/" || q.r.Method != "PROPFIND" {
 		return false
 	}
@@ -83,23 +83,23 @@ func (q *request) asksForPrincipal() bool {
 	return bytes.Contains(head, []byte("principal"))
 }
 
-// onlyLooks reports whether the request is from a phone's app. Those keep a copy of what their person
+// isPhoneApp reports whether the request is from a phone's app. Those keep a copy of what their person
 // has opened, and remove no original by a list.
-func (q *request) onlyLooks() bool {
+func (q *request) isPhoneApp() bool {
 	agent := q.r.UserAgent()
 	return strings.Contains(agent, "Nextcloud-android") || strings.Contains(agent, "Nextcloud-iOS") || strings.Contains(agent, "ownCloud-android")
 }
 
-// lookPatience is how long a phone waits for the other houses before it gets the list that is here.
-const lookPatience = time.Second
+// phoneBarrierTimeout is how long a phone waits for the other houses before it gets the list that is here.
+const phoneBarrierTimeout = time.Second
 
-// admit returns nil when this house may answer with a list.
-func (q *request) admit(ask syncguard.Ask) error {
-	if q.visit != nil {
-		return q.visit.Admit(ask)
+// admitListing returns nil when this house may answer with a list.
+func (q *request) admitListing(kind syncguard.ListingKind) error {
+	if q.guard != nil {
+		return q.guard.AdmitListing(kind)
 	}
-	ctx, end := context.WithTimeout(q.r.Context(), lookPatience)
-	defer end()
-	_ = q.in.Marks.Barrier(ctx) // an older list is better than none
+	ctx, cancel := context.WithTimeout(q.r.Context(), phoneBarrierTimeout)
+	defer cancel()
+	_ = q.mount.ReadState.Barrier(ctx) // an older list is better than none
 	return nil
 }

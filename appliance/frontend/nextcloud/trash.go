@@ -13,119 +13,119 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxTrash is how many removed things an app is shown: the latest.
-const maxTrash = 5000
+// maxTrashItems is how many removed things an app is shown: the latest.
+const maxTrashItems = 5000
 
-// errRemovedFolder: a removed folder is one thing, until it is back.
-var errRemovedFolder = errors.New("cloud: a removed folder is not opened")
+// errListTrashedFolder: a removed folder is one thing, until it is back.
+var errListTrashedFolder = errors.New("cloud: a removed folder is not opened")
 
-// trash answers for what was removed: …/trash lists it, a MOVE brings a thing back, and DELETE ends it.
-func (q *request) trash() error {
-	root, rest, err := q.own(trashRoot, q.path)
-	if err != nil || !space.Within("/"+rest, "/trash") {
+// serveTrash answers for what was removed: …/trash lists it, a MOVE brings a thing back, and DELETE ends it.
+func (q *request) serveTrash() error {
+	root, rest, err := q.splitUserPath(trashRoot, q.path)
+	if err != nil || !space.IsWithin("/"+rest, "/trash") {
 		return space.ErrNotFound
 	}
 	if rest == "trash" {
-		return q.wholeTrash(root + "/trash/")
+		return q.serveTrashRoot(root + "/trash/")
 	}
-	all, err := q.removed()
+	all, err := q.loadTrashItems()
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(all, func(g space.Gone) bool { return strings.HasSuffix(rest, q.trashEnding(g)) })
+	i := slices.IndexFunc(all, func(item space.TrashItem) bool { return strings.HasSuffix(rest, q.trashSuffix(item)) })
 	if i < 0 {
 		return space.ErrNotFound
 	}
-	switch g := all[i]; q.r.Method {
+	switch item := all[i]; q.r.Method {
 	case "PROPFIND":
-		return q.removedThing(root+"/trash/", g)
+		return q.propfindTrashItem(root+"/trash/", item)
 	case "MOVE":
-		_, err := q.who.Files.Undo(q.r.Context(), g.Node, space.WriteOptions{})
-		return q.created(err)
+		_, err := q.user.Files.RestoreFromTrash(q.r.Context(), item.NodeID, space.WriteOptions{})
+		return q.respondCreated(err)
 	case http.MethodDelete:
-		return q.purge(g.Node)
+		return q.servePurge(item.NodeID)
 	}
-	return refused(http.StatusMethodNotAllowed)
+	return statusError(http.StatusMethodNotAllowed)
 }
 
-func (q *request) wholeTrash(dir string) error {
+func (q *request) serveTrashRoot(dir string) error {
 	switch q.r.Method {
 	case http.MethodDelete:
-		return q.purge(catalog.Root)
+		return q.servePurge(catalog.Root)
 	case "PROPFIND":
 		return q.listTrash(dir)
 	}
-	return refused(http.StatusMethodNotAllowed)
+	return statusError(http.StatusMethodNotAllowed)
 }
 
-func (q *request) purge(node catalog.NodeID) error {
-	if err := q.cfg.Purge(q.r.Context(), q.who, node); err != nil && !errors.Is(err, space.ErrNotFound) {
+func (q *request) servePurge(node catalog.NodeID) error {
+	if err := q.cfg.Purge(q.r.Context(), q.user, node); err != nil && !errors.Is(err, space.ErrNotFound) {
 		return err
 	}
 	q.w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-func (q *request) removed() (all []space.Gone, _ error) {
+func (q *request) loadTrashItems() (all []space.TrashItem, _ error) {
 	for cursor := ""; ; {
-		page, next, err := q.who.Files.Removed(q.r.Context(), cursor, 1000)
-		if all, cursor = append(all, page...), next; err != nil || next == "" || len(all) >= maxTrash {
+		page, next, err := q.user.Files.ListTrash(q.r.Context(), cursor, 1000)
+		if all, cursor = append(all, page...), next; err != nil || next == "" || len(all) >= maxTrashItems {
 			return all, err
 		}
 	}
 }
 
-// trashEnding tells removed things of one name apart.
-func (q *request) trashEnding(g space.Gone) string { return ".d" + q.in.ID(g.Node) }
+// trashSuffix tells removed things of one name apart.
+func (q *request) trashSuffix(item space.TrashItem) string { return ".d" + q.mount.FileID(item.NodeID) }
 
 func (q *request) listTrash(dir string) error {
-	asked, inside, err := q.propfind()
+	asked, withChildren, err := q.parsePropfind()
 	if err == nil {
-		err = q.admit(syncguard.List)
+		err = q.admitListing(syncguard.RegularListing)
 	}
-	var all []space.Gone
-	if err == nil && inside {
-		all, err = q.removed()
+	var all []space.TrashItem
+	if err == nil && withChildren {
+		all, err = q.loadTrashItems()
 	}
 	if err != nil {
 		return err
 	}
-	a := davxml.Begin(q.w, asked)
-	kind := davxml.Name(davxml.DAV, "resourcetype")
-	a.Response(dir, []xml.Name{kind}, func(n xml.Name) (string, bool) { return "<d:collection/>", n == kind })
-	q.tellRemoved(a, dir, all...)
+	a := davxml.BeginMultistatus(q.w, asked)
+	kind := davxml.Name(davxml.NamespaceDAV, "resourcetype")
+	a.WriteResponse(dir, []xml.Name{kind}, func(n xml.Name) (string, bool) { return "<d:collection/>", n == kind })
+	q.writeTrashItems(a, dir, all...)
 	return nil
 }
 
-func (q *request) removedThing(dir string, g space.Gone) error {
-	asked, inside, err := q.propfind()
-	if err == nil && inside && g.Dir {
-		err = errRemovedFolder
+func (q *request) propfindTrashItem(dir string, item space.TrashItem) error {
+	asked, withChildren, err := q.parsePropfind()
+	if err == nil && withChildren && item.IsDir {
+		err = errListTrashedFolder
 	}
 	if err == nil {
-		q.tellRemoved(davxml.Begin(q.w, asked), dir, g)
+		q.writeTrashItems(davxml.BeginMultistatus(q.w, asked), dir, item)
 	}
 	return err
 }
 
-// tellRemoved ends an answer with removed things.
-func (q *request) tellRemoved(a *davxml.Answer, dir string, all ...space.Gone) {
-	l := listing{request: q, usage: func() (space.Usage, error) { return space.Usage{}, nil }}
-	usual := usualProps()
-	for _, g := range all {
-		a.Response(hrefOf(dir+g.Name+q.trashEnding(g), g.Dir), usual, func(n xml.Name) (string, bool) {
+// writeTrashItems ends an answer with removed things.
+func (q *request) writeTrashItems(a *davxml.MultistatusWriter, dir string, all ...space.TrashItem) {
+	l := propResolver{request: q, usage: func() (space.Usage, error) { return space.Usage{}, nil }}
+	defaults := defaultProps()
+	for _, item := range all {
+		a.WriteResponse(entryHref(dir+item.Name+q.trashSuffix(item), item.IsDir), defaults, func(n xml.Name) (string, bool) {
 			switch n.Local {
 			case "trashbin-filename":
-				return davxml.Text(g.Name), true
+				return davxml.EscapeText(item.Name), true
 			case "trashbin-original-location":
-				in, _ := space.Split(g.Path)
-				return davxml.Text(space.Join(in, g.Name)[1:]), true
+				in, _ := space.Split(item.Path)
+				return davxml.EscapeText(space.Join(in, item.Name)[1:]), true
 			case "trashbin-deletion-time":
-				return number(max(g.At.Unix(), 0)), true
+				return formatInt(max(item.DeletedAt.Unix(), 0)), true
 			case "has-preview":
 				return "false", true
 			}
-			return l.prop(q.in.Entry(g.Info), n)
+			return l.propValue(q.mount.NewEntry(item.Info), n)
 		})
 	}
 	a.End()

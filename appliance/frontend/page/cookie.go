@@ -9,21 +9,21 @@ import (
 )
 
 // SessionCookie has the token of whoever is logged in.
-const SessionCookie = cookie.Session
+const SessionCookie = cookie.SessionName
 
-const markAge = 400 * 24 * 60 * 60 // seconds; browsers keep none longer
+const knownBrowserCookieMaxAge = 400 * 24 * 60 * 60 // seconds; browsers keep none longer
 
-// SetSession has a browser keep a session, and beyond its end the mark by which the guesses of
+// SetSessionCookies has a browser keep a session, and beyond its end the mark by which the guesses of
 // others do not make it wait.
-func SetSession(w http.ResponseWriter, r *http.Request, token string, s account.Session) {
+func SetSessionCookies(w http.ResponseWriter, r *http.Request, token string, s account.Session) {
 	cookie.Set(w, r, http.Cookie{Name: SessionCookie, Value: token, Path: "/", MaxAge: s.MaxAge()})
-	cookie.Set(w, r, http.Cookie{Name: cookie.Mark + string(s.Account), Value: s.Mark, Path: "/", MaxAge: markAge}) // people share browsers
+	cookie.Set(w, r, http.Cookie{Name: cookie.KnownBrowserPrefix + string(s.Account), Value: s.KnownBrowserToken, Path: "/", MaxAge: knownBrowserCookieMaxAge}) // people share browsers
 }
 
-// marks are what a browser shows of earlier log-ins.
-func marks(r *http.Request) (list []string) {
+// priorLoginProofs are what a browser shows of earlier log-ins.
+func priorLoginProofs(r *http.Request) (list []string) {
 	for _, c := range r.Cookies() {
-		if c.Name == SessionCookie || strings.HasPrefix(c.Name, cookie.Mark) {
+		if c.Name == SessionCookie || strings.HasPrefix(c.Name, cookie.KnownBrowserPrefix) {
 			list = append(list, c.Value)
 		}
 	}

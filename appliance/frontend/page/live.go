@@ -13,42 +13,42 @@ import (
 )
 
 const (
-	// MaxLive bounds the streams that are open at once.
-	MaxLive = 64
-	// liveEvery is how often a stream looks for news that nobody announces.
-	liveEvery = 2 * time.Second
-	// liveFor ends a stream; the browser comes again by itself.
-	liveFor = 10 * time.Minute
+	// MaxLiveStreams bounds the streams that are open at once.
+	MaxLiveStreams = 64
+	// streamPollInterval is how often a stream looks for news that nobody announces.
+	streamPollInterval = 2 * time.Second
+	// maxStreamAge ends a stream; the browser comes again by itself.
+	maxStreamAge = 10 * time.Minute
 )
 
-// KeepUpToDate answers for a piece of a page that changes by itself. look renders it; the
+// ServeLiveFragment answers for a piece of a page that changes by itself. look renders it; the
 // channel, which may be nil, is closed at the next change.
 //
 // The script of the pages asks again and again, for HTML: a browser has six connections
 // to a box for all its tabs together, and one that is held is missed by the seventh. Whoever
 // asks for anything else gets the piece as server-sent events whenever it changes.
-func (q *Request) KeepUpToDate(look func() (string, <-chan struct{}, error)) error {
-	if q.byScript() {
-		return q.lookOnce(look)
+func (q *Request) ServeLiveFragment(render func() (string, <-chan struct{}, error)) error {
+	if q.isScriptPoll() {
+		return q.serveFragmentOnce(render)
 	}
-	return q.stream(look)
+	return q.streamFragment(render)
 }
 
-func (q *Request) byScript() bool { return strings.Contains(q.R.Header.Get("Accept"), "text/html") }
+func (q *Request) isScriptPoll() bool { return strings.Contains(q.R.Header.Get("Accept"), "text/html") }
 
-// LeadsOn has the script of a page that has become another one, all of it, load that one. It
+// RedirectScriptPoll has the script of a page that has become another one, all of it, load that one. It
 // is false for whoever listens to the pieces.
-func (q *Request) LeadsOn(to string) bool {
-	if !q.byScript() {
+func (q *Request) RedirectScriptPoll(to string) bool {
+	if !q.isScriptPoll() {
 		return false
 	}
 	q.Redirect(to)
 	return true
 }
 
-// lookOnce answers with the piece as it is now, or that it is as the browser knows it.
-func (q *Request) lookOnce(look func() (string, <-chan struct{}, error)) error {
-	html, _, err := look()
+// serveFragmentOnce answers with the piece as it is now, or that it is as the browser knows it.
+func (q *Request) serveFragmentOnce(render func() (string, <-chan struct{}, error)) error {
+	html, _, err := render()
 	if err != nil {
 		return err
 	}
@@ -64,17 +64,17 @@ func (q *Request) lookOnce(look func() (string, <-chan struct{}, error)) error {
 	return nil
 }
 
-func (q *Request) stream(look func() (string, <-chan struct{}, error)) error {
-	over, leave := q.live.enter()
-	defer leave()
+func (q *Request) streamFragment(render func() (string, <-chan struct{}, error)) error {
+	evicted, remove := q.liveStreams.add()
+	defer remove()
 	q.W.Header().Set("Content-Type", "text/event-stream")
 	out := http.NewResponseController(q.W)
-	tick, end := time.NewTicker(liveEvery), time.NewTimer(liveFor)
+	tick, expiry := time.NewTicker(streamPollInterval), time.NewTimer(maxStreamAge)
 	defer tick.Stop()
-	defer end.Stop()
+	defer expiry.Stop()
 	last := ""
 	for {
-		html, news, err := look()
+		html, changed, err := render()
 		switch {
 		case err != nil: // the page stays as it is; the next look may succeed
 			html = last
@@ -90,32 +90,32 @@ func (q *Request) stream(look func() (string, <-chan struct{}, error)) error {
 		select {
 		case <-q.R.Context().Done():
 			return nil
-		case <-over:
+		case <-evicted:
 			return nil
-		case <-end.C:
+		case <-expiry.C:
 			return nil
-		case <-news:
+		case <-changed:
 		case <-tick.C:
-			if _, ok := q.Session(q); q.Who.Account != "" && !ok {
+			if _, ok := q.LookupSession(q); q.User.Account != "" && !ok {
 				return nil // logged out meanwhile
 			}
 		}
 	}
 }
 
-// streams are those that are open. When there are too many, the oldest ends: a phone that
+// streamSet are those that are open. When there are too many, the oldest ends: a phone that
 // left without a word would keep its place for minutes. The browser of one that is
 // still looked at comes again by itself.
-type streams struct {
+type streamSet struct {
 	mu   sync.Mutex // guards open
 	open []chan struct{}
 }
 
-// enter counts one more; over is closed when it has to end.
-func (s *streams) enter() (over <-chan struct{}, leave func()) {
+// add counts one more; over is closed when it has to end.
+func (s *streamSet) add() (evicted <-chan struct{}, remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.open) >= MaxLive {
+	if len(s.open) >= MaxLiveStreams {
 		close(s.open[0])
 		s.open = slices.Delete(s.open, 0, 1)
 	}
@@ -128,9 +128,9 @@ func (s *streams) enter() (over <-chan struct{}, leave func()) {
 	}
 }
 
-// Live is how many streams are open now.
-func (s *Site) Live() int {
-	s.live.mu.Lock()
-	defer s.live.mu.Unlock()
-	return len(s.live.open)
+// OpenStreamCount is how many streams are open now.
+func (s *Renderer) OpenStreamCount() int {
+	s.liveStreams.mu.Lock()
+	defer s.liveStreams.mu.Unlock()
+	return len(s.liveStreams.open)
 }

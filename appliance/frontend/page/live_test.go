@@ -3,26 +3,26 @@ package page
 import "testing"
 
 // Rule: who left without a word keeps nobody's place: of too many streams the oldest ends.
-func TestTheOldestStreamGivesWay(t *testing.T) {
-	var s streams
-	first, leaveFirst := s.enter()
-	for range MaxLive - 1 {
-		s.enter()
+func TestStreamSet_EvictsOldestStream(t *testing.T) {
+	var s streamSet
+	first, removeFirst := s.add()
+	for range MaxLiveStreams - 1 {
+		s.add()
 	}
 	select {
 	case <-first:
 		t.Fatal("ended while there was room")
 	default:
 	}
-	_, leave := s.enter()
+	_, remove := s.add()
 	select {
 	case <-first:
 	default:
 		t.Fatal("the oldest stays, and the new one has no place")
 	}
-	leaveFirst()
-	leave()
-	if n := len(s.open); n != MaxLive-1 {
-		t.Errorf("%d are open, want %d", n, MaxLive-1)
+	removeFirst()
+	remove()
+	if n := len(s.open); n != MaxLiveStreams-1 {
+		t.Errorf("%d are open, want %d", n, MaxLiveStreams-1)
 	}
 }

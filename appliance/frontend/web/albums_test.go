@@ -8,8 +8,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func TestAlbumsWaitForAnOldBox(t *testing.T) {
-	w, b := ada(t)
+func TestAlbums_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
 	cfg := w.server.cfg
 	cfg.Albums = new(album.New(w.node, nil))
 	server, err := New(cfg)
@@ -17,19 +17,19 @@ func TestAlbumsWaitForAnOldBox(t *testing.T) {
 		t.Fatal(err)
 	}
 	*w.server = *server
-	w.admit(2, "Oak Street", "oak", "ben", "Ben Miller")
-	w.decide(circlestate.Command{SetBox: &circlestate.SetBox{Settings: circlestate.BoxSettings{Reads: 2}}})
+	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
+	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
 	asked, _ := b.get("/albums/show?pick=/a.txt")
 	sent, _ := b.post("/albums/show", "pick", "/a.txt", "title", "Notes")
 	all, _ := b.get("/albums")
 	for _, body := range []string{asked, sent, all} {
-		has(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		assertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
 		if strings.Contains(body, `name="title"`) {
 			t.Error("an album is offered")
 		}
 	}
-	if list, err := cfg.Albums.Of(w.idOf("ada")); err != nil || len(list) > 0 {
+	if list, err := cfg.Albums.ListForUser(w.accountID("ada")); err != nil || len(list) > 0 {
 		t.Errorf("at level 1 there are albums: %v, %v", list, err)
 	}
 }

@@ -10,13 +10,13 @@ import (
 )
 
 // The rule for claiming without a code looks at the networks of the machine.
-func TestTheRuleKnowsItsOwnNetwork(t *testing.T) {
-	r := NewRule("12345678", time.Hour, nil)
+func TestClaimPolicy_RecognizesLocalNetwork(t *testing.T) {
+	r := NewClaimPolicy("12345678", time.Hour, nil)
 	if r.NeedsCode(netip.MustParseAddr("127.0.0.1")) {
 		t.Error("this machine does not know itself")
 	}
-	r.cards = func() lan.Cards {
-		return lan.Cards{{Flags: net.FlagUp | net.FlagBroadcast, Has: []netip.Prefix{netip.MustParsePrefix("10.0.0.2/24"), netip.MustParsePrefix("2001:db8:1:2::41/64")}}}
+	r.localInterfaces = func() lan.Interfaces {
+		return lan.Interfaces{{Flags: net.FlagUp | net.FlagBroadcast, Prefixes: []netip.Prefix{netip.MustParsePrefix("10.0.0.2/24"), netip.MustParsePrefix("2001:db8:1:2::41/64")}}}
 	}
 	if r.NeedsCode(netip.MustParseAddr("2001:db8:1:2::20")) || !r.NeedsCode(netip.MustParseAddr("2001:db8:1:3::20")) {
 		t.Error("the rule does not look at the networks")

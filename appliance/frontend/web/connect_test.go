@@ -25,68 +25,68 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-const pixel = "Pixel 8 (Android)"
+const pixelUserAgent = "Pixel 8 (Android)"
 
-// app is a program that logs in by its own way: it sends no Origin and keeps no cookie.
-type app struct {
+// fakeApp is a program that logs in by its own way: it sends no Origin and keeps no cookie.
+type fakeApp struct {
 	t     *testing.T
 	Poll  struct{ Token, Endpoint string }
 	Login string
 }
 
-type credentials struct{ Server, LoginName, AppPassword string }
+type appCredentials struct{ Server, LoginName, AppPassword string }
 
-func appSends(at *Server, address, agent, body string, answer any) int {
+func postAsApp(srv *Server, address, agent, body string, result any) int {
 	r := httptest.NewRequest("POST", address, strings.NewReader(body))
 	r.Header.Set("User-Agent", agent)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	res := httptest.NewRecorder()
-	at.ServeHTTP(res, r)
-	json.Unmarshal(res.Body.Bytes(), answer) // what is missing shows
+	srv.ServeHTTP(res, r)
+	json.Unmarshal(res.Body.Bytes(), result) // what is missing shows
 	return res.Code
 }
 
-func knock(t *testing.T, w *world, agent string) *app {
+func startAppLogin(t *testing.T, w *testEnv, agent string) *fakeApp {
 	t.Helper()
-	return knockAt(t, w, "http://192.168.1.20", agent)
+	return startAppLoginAt(t, w, "http://192.168.1.20", agent)
 }
 
-func knockAt(t *testing.T, w *world, base, agent string) *app {
+func startAppLoginAt(t *testing.T, w *testEnv, base, agent string) *fakeApp {
 	t.Helper()
-	a := &app{t: t}
-	if code := appSends(w.server, base+"/index.php/login/v2", agent, "", a); code != http.StatusOK {
+	a := &fakeApp{t: t}
+	if code := postAsApp(w.server, base+"/index.php/login/v2", agent, "", a); code != http.StatusOK {
 		t.Fatalf("%s: %d", base, code)
 	}
 	return a
 }
 
-func (a *app) path() string { return a.Login[strings.Index(a.Login, "/index.php"):] }
+func (a *fakeApp) loginPath() string { return a.Login[strings.Index(a.Login, "/index.php"):] }
 
-func (a *app) poll(at *Server) int {
-	return appSends(at, a.Poll.Endpoint, "", "token="+url.QueryEscape(a.Poll.Token), nil)
+func (a *fakeApp) poll(srv *Server) int {
+	return postAsApp(srv, a.Poll.Endpoint, "", "token="+url.QueryEscape(a.Poll.Token), nil)
 }
 
-func (a *app) collects(at *Server) credentials {
+func (a *fakeApp) fetchCredentials(srv *Server) appCredentials {
 	a.t.Helper()
-	var c credentials
-	if code := appSends(at, a.Poll.Endpoint, "", "token="+a.Poll.Token, &c); code != http.StatusOK {
+	var c appCredentials
+	if code := postAsApp(srv, a.Poll.Endpoint, "", "token="+a.Poll.Token, &c); code != http.StatusOK {
 		a.t.Fatalf("poll: %d", code)
 	}
 	return c
 }
 
-func (a *app) waits(at *Server, when string) {
+func (a *fakeApp) wantPending(srv *Server, when string) {
 	a.t.Helper()
-	if code := a.poll(at); code != http.StatusNotFound {
+	if code := a.poll(srv); code != http.StatusNotFound {
 		a.t.Errorf("a poll %s: %d", when, code)
 	}
 }
 
-// otherHouse is pages that share the records of the circle with w's, and no memory.
-func (w *world) otherHouse() *Server {
+// newServerAtOtherHouse is pages that share the records of the circle with w's, and no memory.
+func (w *testEnv) newServerAtOtherHouse() *Server {
 	w.t.Helper()
 	cfg := w.server.cfg
-	accounts, err := account.New(account.Config{Now: cfg.Now, Key: boxKey(2), Directory: w.node, Hasher: account.NewHasher(account.Cost{Passes: 1, Memory: 64})})
+	accounts, err := account.New(account.Config{Now: cfg.Now, Key: testBoxKey(2), CircleState: w.node, Hasher: account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -98,152 +98,152 @@ func (w *world) otherHouse() *Server {
 	return s
 }
 
-func (w *world) opens(login, password string) bool {
+func (w *testEnv) acceptsPassword(login, password string) bool {
 	_, err := w.accounts.CheckPassword(context.Background(), login, password)
 	return err == nil
 }
 
-func (w *world) devices(login string) []circlestate.Device {
+func (w *testEnv) devices(login string) []circlestate.AppPassword {
 	w.t.Helper()
 	acc, err := w.Account(login)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	return acc.Devices
+	return acc.AppPasswords
 }
 
-// letIn has an app log in, and returns its password.
-func letIn(t *testing.T, b *browser, agent string, pairs ...string) string {
+// connectApp has an app log in, and returns its password.
+func connectApp(t *testing.T, b *testBrowser, agent string, pairs ...string) string {
 	t.Helper()
-	a := knock(t, b.w, agent)
-	b.post(a.path(), pairs...)
-	return a.collects(b.w.server).AppPassword
+	a := startAppLogin(t, b.env, agent)
+	b.post(a.loginPath(), pairs...)
+	return a.fetchCredentials(b.env.server).AppPassword
 }
 
-func TestAnAppLogsInAcrossTwoHouses(t *testing.T) {
-	w, _ := ada(t)
-	a, far, b := knock(t, w, pixel), w.otherHouse(), w.browser()
+func TestAppLogin_WorksAcrossTwoHouses(t *testing.T) {
+	w, _ := newSingleBoxEnv(t)
+	a, otherServer, b := startAppLogin(t, w, pixelUserAgent), w.newServerAtOtherHouse(), w.newBrowser()
 	body, _ := b.get(a.Login)
-	has(t, body, "Log in first.")
-	body, _ = b.post("/login", "login", "ada", "password", password, "to", html.UnescapeString(between(body, `name="to" value="`, `"`)))
-	has(t, body, "Nextcloud (Pixel 8)", "read and write your files?", "Ada Brown", "If somebody sent you this link")
-	a.waits(far, "before the yes")
+	assertContains(t, body, "Log in first.")
+	body, _ = b.post("/login", "login", "ada", "password", testPassword, "to", html.UnescapeString(textBetween(body, `name="to" value="`, `"`)))
+	assertContains(t, body, "Nextcloud (Pixel 8)", "read and write your files?", "Ada Brown", "If somebody sent you this link")
+	a.wantPending(otherServer, "before the yes")
 	for range 2 {
-		body, _ = b.post(a.path())
-		has(t, body, "Now go back to the app")
+		body, _ = b.post(a.loginPath())
+		assertContains(t, body, "Now go back to the app")
 	}
-	c := a.collects(far)
-	if c.Server != "http://192.168.1.20" || c.LoginName != "ada" || !w.opens("ada", c.AppPassword) || len(w.devices("ada")) != 1 {
+	c := a.fetchCredentials(otherServer)
+	if c.Server != "http://192.168.1.20" || c.LoginName != "ada" || !w.acceptsPassword("ada", c.AppPassword) || len(w.devices("ada")) != 1 {
 		t.Errorf("%+v, devices %+v", c, w.devices("ada"))
 	}
-	a.waits(far, "for the second time")
-	if code := appSends(w.server, a.Poll.Endpoint+"?token="+a.Poll.Token, "", "", &c); code != http.StatusOK {
+	a.wantPending(otherServer, "for the second time")
+	if code := postAsApp(w.server, a.Poll.Endpoint+"?token="+a.Poll.Token, "", "", &c); code != http.StatusOK {
 		t.Errorf("with the token in the query, as from an iPhone: %d", code)
 	}
-	if _, list := w.accounts.Digests(t.Context(), "ada", account.Realm); len(list) > 0 {
+	if _, list := w.accounts.DigestHashes(t.Context(), "ada", account.DigestRealm); len(list) > 0 {
 		t.Errorf("Digest would take %q", list)
 	}
 }
 
-func TestAnAppIsAnsweredAsItCame(t *testing.T) {
-	w, _ := ada(t)
-	for came, want := range map[string]string{
+func TestAppLogin_URLsMatchRequestHost(t *testing.T) {
+	w, _ := newSingleBoxEnv(t)
+	for requestBase, want := range map[string]string{
 		"http://192.168.1.20:8080": "http://192.168.1.20:8080", "https://mill-lane.local": "https://mill-lane.local",
 		"http://[fd00::1]": "http://[fd00::1]", "http://redhen.local": "http://mill-lane.local",
 	} {
-		if a := knockAt(t, w, came, pixel); a.Poll.Endpoint != want+"/index.php/login/v2/poll" || !strings.HasPrefix(a.Login, want+"/index.php/login/") {
-			t.Errorf("%s: %+v", came, a)
+		if a := startAppLoginAt(t, w, requestBase, pixelUserAgent); a.Poll.Endpoint != want+"/index.php/login/v2/poll" || !strings.HasPrefix(a.Login, want+"/index.php/login/") {
+			t.Errorf("%s: %+v", requestBase, a)
 		}
 	}
-	if code := appSends(w.server, "http://stranger.example/index.php/login/v2", pixel, "", nil); code != http.StatusMisdirectedRequest {
+	if code := postAsApp(w.server, "http://stranger.example/index.php/login/v2", pixelUserAgent, "", nil); code != http.StatusMisdirectedRequest {
 		t.Errorf("a stranger's name: %d", code)
 	}
 }
 
-func TestAPasskeyLeadsBackToTheApp(t *testing.T) {
-	w, _ := ada(t)
-	w.named.set = &domain.Settings{Domain: "hens.example"}
-	b := w.browser()
-	body := b.body(b.do(httptest.NewRequest("GET", "https://mill-lane.local/login?to=%2Findex.php%2Flogin%2Fv2%2Fflow%2Fx", nil)))
-	has(t, body, `href="/passkey?to=%2findex.php%2flogin%2fv2%2fflow%2fx"`)
+func TestAppLogin_PasskeyLinkKeepsRedirect(t *testing.T) {
+	w, _ := newSingleBoxEnv(t)
+	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
+	b := w.newBrowser()
+	body := b.readBody(b.do(httptest.NewRequest("GET", "https://mill-lane.local/login?to=%2Findex.php%2Flogin%2Fv2%2Fflow%2Fx", nil)))
+	assertContains(t, body, `href="/passkey?to=%2findex.php%2flogin%2fv2%2fflow%2fx"`)
 }
 
-func TestOnlyTheTokenCollects(t *testing.T) {
-	w, b := ada(t)
-	a := knock(t, w, pixel)
-	b.post(a.path())
-	for _, token := range []string{"", a.Poll.Token[1:], knock(t, w, pixel).Poll.Token, strings.TrimPrefix(a.path(), "/index.php/login/v2/flow/")} {
+func TestAppLogin_PollRequiresValidToken(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	a := startAppLogin(t, w, pixelUserAgent)
+	b.post(a.loginPath())
+	for _, token := range []string{"", a.Poll.Token[1:], startAppLogin(t, w, pixelUserAgent).Poll.Token, strings.TrimPrefix(a.loginPath(), "/index.php/login/v2/flow/")} {
 		other := *a
 		other.Poll.Token = token
-		other.waits(w.server, "with the token "+token)
+		other.wantPending(w.server, "with the token "+token)
 	}
 	w.now = func() time.Time { return time.Now().Add(11 * time.Minute) }
-	a.waits(w.server, "long after the yes")
+	a.wantPending(w.server, "long after the yes")
 }
 
-func TestALinkEnds(t *testing.T) {
-	w, b := ada(t)
-	a := knock(t, w, pixel)
-	body, _ := b.post(a.path()[:len(a.path())-40])
-	has(t, body, "This link is not whole.")
-	w.now = func() time.Time { return time.Now().Add(account.KnockLife + time.Minute) }
-	body, _ = b.get(a.path())
-	has(t, body, "This link is too old.", "log in there once more")
-	b.post(a.path())
+func TestAppLogin_RejectsTruncatedOrExpiredLink(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	a := startAppLogin(t, w, pixelUserAgent)
+	body, _ := b.post(a.loginPath()[:len(a.loginPath())-40])
+	assertContains(t, body, "This link is not whole.")
+	w.now = func() time.Time { return time.Now().Add(account.LoginFlowLifetime + time.Minute) }
+	body, _ = b.get(a.loginPath())
+	assertContains(t, body, "This link is too old.", "log in there once more")
+	b.post(a.loginPath())
 	if list := w.devices("ada"); len(list) > 0 {
 		t.Errorf("devices: %+v", list)
 	}
 }
 
-func TestALinkCountsOnce(t *testing.T) {
-	w, b := two(t)
-	a, ben := knock(t, w, pixel), w.loggedIn("ben")
-	b.post(a.path())
-	secret := a.collects(w.server).AppPassword
-	body, _ := ben.post(a.path())
-	has(t, body, "This link was used already.")
+func TestAppLogin_LinkWorksOnlyOnce(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	a, ben := startAppLogin(t, w, pixelUserAgent), w.newLoggedInBrowser("ben")
+	b.post(a.loginPath())
+	secret := a.fetchCredentials(w.server).AppPassword
+	body, _ := ben.post(a.loginPath())
+	assertContains(t, body, "This link was used already.")
 	body, _ = b.post("/me/devices/remove", "which", w.devices("ada")[0].ID)
-	has(t, body, "Nextcloud (Pixel 8)", "is shut out.")
-	for _, who := range []*browser{b, ben} {
-		body, _ = who.post(a.path())
-		has(t, body, "This link was used already.")
+	assertContains(t, body, "Nextcloud (Pixel 8)", "is shut out.")
+	for _, who := range []*testBrowser{b, ben} {
+		body, _ = who.post(a.loginPath())
+		assertContains(t, body, "This link was used already.")
 	}
 	// A house that has not heard of the first yes asks the circle, which knows.
-	k, _ := w.accounts.OpenKnock(strings.TrimPrefix(a.path(), "/index.php/login/v2/flow/"))
-	w.node.Command(t.Context(), circlestate.Command{ID: k.ID(), AddDevice: &circlestate.AddDevice{Account: w.idOf("ben"), Device: k.Device()}})
-	if w.opens("ada", secret) || w.opens("ben", secret) {
+	k, _ := w.accounts.ParseLoginFlow(strings.TrimPrefix(a.loginPath(), "/index.php/login/v2/flow/"))
+	w.node.ProposeCommand(t.Context(), circlestate.Command{ID: k.ID(), AddAppPassword: &circlestate.AddAppPassword{Account: w.accountID("ben"), AppPassword: k.AppPassword()}})
+	if w.acceptsPassword("ada", secret) || w.acceptsPassword("ben", secret) {
 		t.Error("the phone that was shut out is back")
 	}
-	a.waits(w.otherHouse(), "of a phone that was shut out")
+	a.wantPending(w.newServerAtOtherHouse(), "of a phone that was shut out")
 }
 
-func TestOnlyOurOwnPageSaysYes(t *testing.T) {
-	w, b := ada(t)
-	a := knock(t, w, pixel)
+func TestAppLogin_ApprovalRequiresSameOrigin(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	a := startAppLogin(t, w, pixelUserAgent)
 	for _, origin := range []string{"", "null", "http://stranger.example"} {
-		r := httptest.NewRequest("POST", a.path(), nil)
+		r := httptest.NewRequest("POST", a.loginPath(), nil)
 		r.Header.Set("Origin", origin)
 		if code := b.do(r).StatusCode; code != http.StatusForbidden {
 			t.Errorf("from %q: %d", origin, code)
 		}
 	}
-	b.get(a.path())
-	w.browser().post(a.path())
-	a.waits(w.server, "after all that")
+	b.get(a.loginPath())
+	w.newBrowser().post(a.loginPath())
+	a.wantPending(w.server, "after all that")
 }
 
-func TestWhatAnAppCallsItselfStaysText(t *testing.T) {
-	w, b := ada(t)
-	a := knock(t, w, "<script>x</script>\"{name}\u202e (Android)")
-	asked, _ := b.get(a.path())
-	done, _ := b.post(a.path())
+func TestAppLogin_EscapesAppName(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	a := startAppLogin(t, w, "<script>x</script>\"{name}\u202e (Android)")
+	asked, _ := b.get(a.loginPath())
+	done, _ := b.post(a.loginPath())
 	me, _ := b.get("/me")
 	for _, body := range []string{asked, done, me} {
-		if has(t, body, "&lt;script&gt;x"); strings.Contains(body, "<script>") || strings.Contains(body, "\u202e") {
+		if assertContains(t, body, "&lt;script&gt;x"); strings.Contains(body, "<script>") || strings.Contains(body, "\u202e") {
 			t.Errorf("it is more than text: %s", body)
 		}
 	}
-	dir, link, _ := strings.Cut(knock(t, w, pixel).path(), "flow/")
+	dir, link, _ := strings.Cut(startAppLogin(t, w, pixelUserAgent).loginPath(), "flow/")
 	raw, _ := base64.RawURLEncoding.DecodeString(link)
 	for _, more := range []string{"\u202e", "\n", "\xff", strings.Repeat("x", 300)} {
 		if _, code := b.get(dir + "flow/" + base64.RawURLEncoding.EncodeToString(append(raw, more...))); code != http.StatusNotFound {
@@ -252,116 +252,116 @@ func TestWhatAnAppCallsItselfStaysText(t *testing.T) {
 	}
 }
 
-func TestAnAppInstalledAgainReplacesItselfAndATwinDoesNot(t *testing.T) {
-	w, b := ada(t)
-	first := letIn(t, b, pixel)
+func TestAppLogin_ReplacesOldDeviceOnlyOnRequest(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	first := connectApp(t, b, pixelUserAgent)
 	old := w.devices("ada")[0].ID
-	body, _ := b.get(knock(t, w, pixel).path())
-	has(t, body, `value="`+old+`" checked`, "The old one, connected since", "It is another one")
-	second := letIn(t, b, pixel, "instead", old)
-	twin := letIn(t, b, pixel, "instead", "")
-	if w.opens("ada", first) || !w.opens("ada", second) || !w.opens("ada", twin) {
+	body, _ := b.get(startAppLogin(t, w, pixelUserAgent).loginPath())
+	assertContains(t, body, `value="`+old+`" checked`, "The old one, connected since", "It is another one")
+	second := connectApp(t, b, pixelUserAgent, "instead", old)
+	twin := connectApp(t, b, pixelUserAgent, "instead", "")
+	if w.acceptsPassword("ada", first) || !w.acceptsPassword("ada", second) || !w.acceptsPassword("ada", twin) {
 		t.Errorf("devices: %+v", w.devices("ada"))
 	}
-	body, _ = b.get(knock(t, w, pixel).path())
-	has(t, body, `value="" checked`)
+	body, _ = b.get(startAppLogin(t, w, pixelUserAgent).loginPath())
+	assertContains(t, body, `value="" checked`)
 }
 
-func TestAFullAccountHasAWayOn(t *testing.T) {
-	w, b := ada(t)
-	for i := range circlestate.MaxDevices {
+func TestAppLogin_OffersReplacementAtDeviceLimit(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	for i := range circlestate.MaxAppPasswords {
 		b.post("/me/devices", "device", fmt.Sprint("laptop ", i))
 	}
 	body, _ := b.post("/me/devices", "device", "one more")
-	has(t, body, "Shut out one that you no longer use")
-	a := knock(t, w, pixel)
-	body, _ = b.post(a.path())
-	has(t, body, "Which one is shut out for it?", "laptop 31")
-	b.post(a.path(), "instead", w.devices("ada")[0].ID)
-	if !w.opens("ada", a.collects(w.server).AppPassword) || w.devices("ada")[0].Name != "laptop 1" {
+	assertContains(t, body, "Shut out one that you no longer use")
+	a := startAppLogin(t, w, pixelUserAgent)
+	body, _ = b.post(a.loginPath())
+	assertContains(t, body, "Which one is shut out for it?", "laptop 31")
+	b.post(a.loginPath(), "instead", w.devices("ada")[0].ID)
+	if !w.acceptsPassword("ada", a.fetchCredentials(w.server).AppPassword) || w.devices("ada")[0].Name != "laptop 1" {
 		t.Errorf("devices: %+v", w.devices("ada"))
 	}
 }
 
-func TestAnAppWaitsWhileTheCircleCannotDecide(t *testing.T) {
-	w, b := ada(t)
-	a := knock(t, w, pixel)
-	w.node.apart = true
-	body, _ := b.get(a.path())
-	has(t, body, "Too few houses are in reach just now")
-	body, _ = b.post(a.path())
-	has(t, body, "Too few houses are in reach to decide that", "Yes, let it in")
-	a.waits(w.server, "meanwhile")
-	w.node.apart = false
-	b.post(a.path())
-	a.collects(w.server)
+func TestAppLogin_StaysPendingWhilePartitioned(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	a := startAppLogin(t, w, pixelUserAgent)
+	w.node.partitioned = true
+	body, _ := b.get(a.loginPath())
+	assertContains(t, body, "Too few houses are in reach just now")
+	body, _ = b.post(a.loginPath())
+	assertContains(t, body, "Too few houses are in reach to decide that", "Yes, let it in")
+	a.wantPending(w.server, "meanwhile")
+	w.node.partitioned = false
+	b.post(a.loginPath())
+	a.fetchCredentials(w.server)
 }
 
-func TestTheCodeLogsAPhoneInAndIsShownOnce(t *testing.T) {
-	w, b := ada(t)
+func TestAppPassword_QRCodeWorksAndIsShownOnce(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
 	if body, _ := b.get("/connect"); strings.Contains(body, "nc://") || len(w.devices("ada")) > 0 {
 		t.Error("there is a password before the press")
 	}
 	body, _ := b.post("/me/devices", "way", "phone", "device", "My phone")
-	code := scan(t, body)
-	secret := between(code, "&password:", "&")
-	if want := "nc://login/user:ada&password:" + secret + "&server:http://192.168.1.20"; code != want || !w.opens("ada", secret) {
+	code := decodeQRCode(t, body)
+	secret := textBetween(code, "&password:", "&")
+	if want := "nc://login/user:ada&password:" + secret + "&server:http://192.168.1.20"; code != want || !w.acceptsPassword("ada", secret) {
 		t.Errorf("the code is %q", code)
 	}
-	has(t, body, `href="`+html.EscapeString(code)+`"`)
+	assertContains(t, body, `href="`+html.EscapeString(code)+`"`)
 	if body, _ = b.get(b.path); strings.Contains(body, secret) || !strings.Contains(body, "shown only once") {
 		t.Error("it is shown again")
 	}
 }
 
-func TestWhichAddressAnAppGets(t *testing.T) {
-	w, _ := ada(t)
-	b := w.browser()
+func TestConnectPage_ChoosesServerAddress(t *testing.T) {
+	w, _ := newSingleBoxEnv(t)
+	b := w.newBrowser()
 	b.host = "mill-lane.local"
-	b.post("/login", "login", "ada", "password", password)
-	at := func(path string, locked *tls.ConnectionState) string {
+	b.post("/login", "login", "ada", "password", testPassword)
+	fetch := func(path string, tlsState *tls.ConnectionState) string {
 		r := httptest.NewRequest("GET", path, nil)
-		r.TLS = locked
-		return b.body(b.do(r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(192, 168, 1, 20), Port: 80}))))
+		r.TLS = tlsState
+		return b.readBody(b.do(r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(192, 168, 1, 20), Port: 80}))))
 	}
-	has(t, at("/connect", nil), ">http://192.168.1.20<", "Works at home only", `href="/circle/name"`)
-	has(t, at("/connect/computer", nil), ">http://mill-lane.local<", "Works at home only")
-	has(t, at("/connect", &tls.ConnectionState{}), ">https://mill-lane.local<")
-	w.named.set = &domain.Settings{Domain: "hens.example"}
+	assertContains(t, fetch("/connect", nil), ">http://192.168.1.20<", "Works at home only", `href="/circle/name"`)
+	assertContains(t, fetch("/connect/computer", nil), ">http://mill-lane.local<", "Works at home only")
+	assertContains(t, fetch("/connect", &tls.ConnectionState{}), ">https://mill-lane.local<")
+	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
 	for _, path := range []string{"/connect", "/connect/computer"} {
-		has(t, at(path, nil), ">https://hens.example<", "Works at home and away")
+		assertContains(t, fetch(path, nil), ">https://hens.example<", "Works at home and away")
 	}
 }
 
-func TestWhoDeletesPhotosHearsHowItStands(t *testing.T) {
-	_, alone := ada(t)
+func TestConnectPage_ShowsBackupStatus(t *testing.T) {
+	_, alone := newSingleBoxEnv(t)
 	body, _ := alone.get("/connect")
-	has(t, body, "as soon as one house has the photo", "So keep your photos on the phone")
-	_, b := two(t)
+	assertContains(t, body, "as soon as one house has the photo", "So keep your photos on the phone")
+	_, b := newTwoHouseEnv(t)
 	body, _ = b.get("/connect")
-	has(t, body, "Backed up in 2 houses.", "The safe way")
+	assertContains(t, body, "Backed up in 2 houses.", "The safe way")
 }
 
-func TestAppsOutliveAPasswordAndThePageSaysSo(t *testing.T) {
-	w, b := ada(t)
-	secret := letIn(t, b, pixel)
-	body, _ := b.post("/me/password", "old-password", password, "password", "four speckled hens")
-	has(t, body, "One connected app or computer goes on", `href="/me#connected"`, `id="connected"`)
-	if !w.opens("ada", secret) {
+func TestChangePassword_KeepsAppPasswordsAndWarns(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	secret := connectApp(t, b, pixelUserAgent)
+	body, _ := b.post("/me/password", "old-password", testPassword, "password", "four speckled hens")
+	assertContains(t, body, "One connected app or computer goes on", `href="/me#connected"`, `id="connected"`)
+	if !w.acceptsPassword("ada", secret) {
 		t.Error("it does not go on")
 	}
 }
 
-// scan reads the code on a page as a camera would.
-func scan(t *testing.T, body string) string {
+// decodeQRCode reads the code on a page as a camera would.
+func decodeQRCode(t *testing.T, body string) string {
 	t.Helper()
 	const scale = 6
-	svg := between(body, `<figure class="qr"`, "</figure>")
+	svg := textBetween(body, `<figure class="qr"`, "</figure>")
 	var side int
-	fmt.Sscan(between(svg, `viewBox="0 0 `, " "), &side)
+	fmt.Sscan(textBetween(svg, `viewBox="0 0 `, " "), &side)
 	picture := image.NewGray(image.Rect(0, 0, side*scale, side*scale))
 	draw.Draw(picture, picture.Rect, image.White, image.Point{}, draw.Src)
-	for run := range strings.SplitSeq(between(svg, ` d="`, `"`), "z") {
+	for run := range strings.SplitSeq(textBetween(svg, ` d="`, `"`), "z") {
 		var x, y, n int
 		fmt.Sscanf(run, "M%d %dh%d", &x, &y, &n)
 		draw.Draw(picture, image.Rect(x*scale, y*scale, (x+n)*scale, (y+1)*scale), image.Black, image.Point{}, draw.Src)

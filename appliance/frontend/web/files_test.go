@@ -9,13 +9,13 @@ import (
 
 // The pages of files have their tests in package files. Those here need accounts or houses.
 
-// TestPathTricks: no path leads out of a space, or into somebody else's.
-func TestPathTricks(t *testing.T) {
-	w, b := ada(t)
-	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
+// TestFiles_RejectInvalidAndForeignPaths: no path leads out of a space, or into somebody else's.
+func TestFiles_RejectInvalidAndForeignPaths(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for _, path := range []string{"/files/ben", "/get/ben/x", "/files/nobody", "/files/ada/%2e%2e/%2e%2e/etc", "/get/ada/..%2f..%2fetc/passwd", "/get/ada/%00", "/removed/ben", "/files/ada/nothing"} {
 		res := b.do(httptest.NewRequest("GET", path, nil))
-		if body := b.body(res); res.StatusCode < 300 || res.StatusCode >= 500 || strings.Contains(body, "root:") {
+		if body := b.readBody(res); res.StatusCode < 300 || res.StatusCode >= 500 || strings.Contains(body, "root:") {
 			t.Errorf("%s: %d %s", path, res.StatusCode, body)
 		}
 	}
@@ -27,40 +27,40 @@ func TestPathTricks(t *testing.T) {
 	}
 }
 
-func TestWhereIsThisFile(t *testing.T) {
-	w, b := ada(t)
-	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	w.admit(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
+func TestFiles_ShowHousesThatHaveFile(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	body, _ := b.get("/files/ada/hens.txt")
-	has(t, body, "Where is this file?", "Everything here is in 3 houses", "<strong>Oak Street</strong><span>has it</span>", `class="egg"`, `data-live="/live/where/ada/hens.txt"`)
-	w.away[boxKey(3).BoxID()] = true
+	assertContains(t, body, "Where is this file?", "Everything here is in 3 houses", "<strong>Oak Street</strong><span>has it</span>", `class="egg"`, `data-live="/live/where/ada/hens.txt"`)
+	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	body, _ = b.get("/files/ada/hens.txt")
-	has(t, body, "Everything here is in 2 houses", "Offline houses are not counted.", "Hill Farm", "is not in reach")
+	assertContains(t, body, "Everything here is in 2 houses", "Offline houses are not counted.", "Hill Farm", "is not in reach")
 }
 
-func TestNoOtherPageSendsAPiece(t *testing.T) {
-	_, b := ada(t)
-	r := httptest.NewRequest("PUT", "/uploads/"+b.beginUpload("/upload/ada/x.txt?size=5")+"?at=0", strings.NewReader("hello"))
+func TestChunkedUpload_RejectsCrossOrigin(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	r := httptest.NewRequest("PUT", "/uploads/"+b.startChunkedUpload("/upload/ada/x.txt?size=5")+"?at=0", strings.NewReader("hello"))
 	r.Header.Set("Origin", "http://evil.example")
 	if res := b.do(r); res.StatusCode != http.StatusForbidden {
 		t.Errorf("from another page: %d", res.StatusCode)
 	}
 }
 
-// beginUpload begins one in pieces, and returns its ID.
-func (b *browser) beginUpload(path string) string {
+// startChunkedUpload begins one in pieces, and returns its ID.
+func (b *testBrowser) startChunkedUpload(path string) string {
 	b.t.Helper()
 	body, code := b.post(path)
 	if code != http.StatusOK {
 		b.t.Fatalf("%s: %d %s", path, code, body)
 	}
-	return between(body, `"id":"`, `"`)
+	return textBetween(body, `"id":"`, `"`)
 }
 
-// TestNothingStoredRuns: what people store is never run by a browser as ours.
-func TestNothingStoredRuns(t *testing.T) {
-	_, b := ada(t)
+// TestDownload_NeverServesActiveContent: what people store is never run by a browser as ours.
+func TestDownload_NeverServesActiveContent(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
 	for _, name := range []string{"page.html", "picture.svg", "code.js", "x.xhtml", "data.xml", "old.pdf"} {
 		b.upload("/files/ada?do=upload", "files", name, "<script>alert(1)</script>")
 		h := b.do(httptest.NewRequest("GET", "/get/ada/"+name, nil)).Header

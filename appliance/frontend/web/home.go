@@ -8,42 +8,42 @@ import (
 	"redhen/provision/p2p/localname"
 )
 
-// front is what a person sees first: of a fresh box, of redhen.local, of their circle.
-func (q *request) front() error {
+// handleRoot is what a person sees first: of a fresh box, of redhen.local, of their circle.
+func (q *request) handleRoot() error {
 	switch {
-	case !q.cfg.Circle.Claimed():
-		return q.hello()
-	case q.cfg.Circle.Left():
+	case !q.cfg.Circle.IsClaimed():
+		return q.renderSetup()
+	case q.cfg.Circle.HasRetired():
 		q.Redirect("/box/retire")
 		return nil
-	case q.Who.Account == "" && q.cfg.Circle.Unreceived():
+	case q.User.Account == "" && q.cfg.Circle.IsUnclaimedGift():
 		q.Redirect("/receive")
 		return nil
-	case page.HostOf(q.R.Host) == page.CommonName:
-		return q.Show("landing", page.Page{Title: q.Say("landing.title"), Body: landing{q.ThisBox(), q.Here(), q.nearby()}})
-	case q.Who.Account == "":
+	case page.NormalizeHost(q.R.Host) == page.SharedHostName:
+		return q.Render("landing", page.Page{Title: q.Translate("landing.title"), Body: landingBody{q.LocalBoxNames(), q.BaseURL(), q.listNearbyBoxes()}})
+	case q.User.Account == "":
 		q.Redirect("/login")
 		return nil
 	}
-	return q.homePage()
+	return q.renderHome()
 }
 
-// landing is what redhen.local shows: this box, and the others of the house.
-type landing struct {
-	page.ThisBox
-	Home string
-	Near []nearBox
+// landingBody is what redhen.local shows: this box, and the others of the house.
+type landingBody struct {
+	page.BoxNames
+	Home        string
+	NearbyBoxes []nearbyBoxLink
 }
 
-type nearBox struct{ Name, URL string }
+type nearbyBoxLink struct{ Name, URL string }
 
-// nearby lists the other boxes on this network by their own names.
-func (q *request) nearby() (list []nearBox) {
+// listNearbyBoxes lists the other boxes on this network by their own names.
+func (q *request) listNearbyBoxes() (list []nearbyBoxLink) {
 	r := q.cfg.Circle.Roster()
-	for _, id := range q.cfg.Near() {
+	for _, id := range q.cfg.NearbyBoxes() {
 		b, ok := r.Box(id)
-		if labels := localname.Of(r).Box(id); ok && len(labels) > 0 {
-			list = append(list, nearBox{b.Name, "http://" + labels[0] + ".local/"})
+		if labels := localname.LabelsFor(r).BoxLabels(id); ok && len(labels) > 0 {
+			list = append(list, nearbyBoxLink{b.Name, "http://" + labels[0] + ".local/"})
 		}
 	}
 	return list
@@ -52,60 +52,60 @@ func (q *request) nearby() (list []nearBox) {
 // homeBody is the first page of somebody who is logged in. Its two parts are kept up to date
 // each by itself, so that the news never waits for the things.
 type homeBody struct {
-	News   news
-	Things things
+	StatusPanel  homeStatus
+	ContentPanel homeContent
 }
 
-// news is the calm line, and what a person has to do.
-type news struct {
-	Calm  status.Calm
-	Calls []deed
+// homeStatus is the calm line, and what a person has to do.
+type homeStatus struct {
+	Summary     status.Summary
+	ActionCards []actionCard
 }
 
-func (q *request) news() news {
-	r, ok := q.report()
+func (q *request) loadHomeStatus() homeStatus {
+	r, ok := q.statusReport()
 	if !ok {
-		return news{Calm: status.Calm{Egg: status.DashedEgg, Text: q.Say("home.unknown")}}
+		return homeStatus{Summary: status.Summary{Safety: status.LevelUncertain, Text: q.Translate("home.unknown")}}
 	}
-	calm := r.Mine(q.Words, q.Who.Name, q.IsKeeper())
-	if q.isOut() {
-		calm = status.Calm{Egg: status.DashedEgg, Text: r.Calm.Text}
+	summary := r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper())
+	if q.isOutOfCircle() {
+		summary = status.Summary{Safety: status.LevelUncertain, Text: r.Summary.Text}
 	}
-	deeds, told := q.matters(r)
-	if slices.ContainsFunc(deeds, func(d deed) bool {
-		return slices.Contains(d.of, q.Who.Name) && calm.LeadsTo(status.Fault{Code: d.says})
+	cards, faults := q.cardsAndFaults(r)
+	if slices.ContainsFunc(cards, func(d actionCard) bool {
+		return slices.Contains(d.faultSpaces, q.User.LoginName) && summary.LinksToFault(status.Fault{Code: d.faultCode})
 	}) {
-		calm.Do = status.DoNothing // the note below it has the button
+		summary.Action = status.ActionNone // the note below it has the button
 	}
-	grave := r.Grave(slices.DeleteFunc(told, calm.LeadsTo))
-	if len(grave) > 0 { // one note for all: the circle's page has each with its help
-		d := deed{Key: "faults", Head: grave[0].What, Text: grave[0].Lost, Path: status.FaultsPath, Button: q.Say("home.do.help")}
-		if len(grave) > 1 {
-			d.Text += " " + q.Say("home.more", "n", len(grave)-1)
+	severe := r.UrgentFaults(slices.DeleteFunc(faults, summary.LinksToFault))
+	if len(severe) > 0 { // one note for all: the circle's page has each with its help
+		d := actionCard{Key: "faults", Head: severe[0].Description, Text: severe[0].DataLoss, Path: status.FaultsPath, Button: q.Translate("home.do.help")}
+		if len(severe) > 1 {
+			d.Text += " " + q.Translate("home.more", "n", len(severe)-1)
 		}
-		deeds = append(deeds, d)
+		cards = append(cards, d)
 	}
-	return news{calm, deeds}
+	return homeStatus{summary, cards}
 }
 
-func (q *request) homePage() error {
-	if r, ok := q.report(); ok && q.cfg.Copies != nil && !q.isOut() {
-		q.going.Read(q.Request, r)
+func (q *request) renderHome() error {
+	if r, ok := q.statusReport(); ok && q.cfg.Evictions != nil && !q.isOutOfCircle() {
+		q.evictionPages.MarkNoticesRead(q.Request, r)
 	}
-	body := homeBody{q.news(), q.things(pageWaits)}
-	return q.Show("home", page.Page{Title: q.Say("nav.home"), Tab: "home", Body: body, Live: true, Wide: true, Style: "home.css"})
+	body := homeBody{q.loadHomeStatus(), q.loadHomeContent(homePageContentTimeout)}
+	return q.Render("home", page.Page{Title: q.Translate("nav.home"), ActiveTab: "home", Body: body, AutoUpdates: true, Wide: true, ExtraStylesheet: "home.css"})
 }
 
-func (q *request) liveHome() error {
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		html, err := q.Part("home", "live", q.news())
+func (q *request) handleLiveHomeStatus() error {
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		html, err := q.RenderFragment("home", "live", q.loadHomeStatus())
 		return html, nil, err
 	})
 }
 
-func (q *request) liveThings() error {
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		html, err := q.Part("home", "things", q.things(lookWaits))
+func (q *request) handleLiveHomeContent() error {
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		html, err := q.RenderFragment("home", "things", q.loadHomeContent(homeLiveContentTimeout))
 		return html, nil, err
 	})
 }

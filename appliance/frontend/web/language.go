@@ -5,34 +5,34 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// speak has a person be spoken to in the language that they choose, wherever they log in;
+// handleSetUserLanguage has a person be spoken to in the language that they choose, wherever they log in;
 // without one, their browsers decide.
-func (q *request) speak() error {
-	f, err := q.Form()
+func (q *request) handleSetUserLanguage() error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	chosen := i18n.Named(f.Get("language"))
-	if err := q.cfg.Tongues.Choose(q.R.Context(), q.Who.Account, chosen); err != nil {
+	chosen := i18n.ForLanguage(f.Get("language"))
+	if err := q.cfg.LanguagePrefs.SetPreferred(q.R.Context(), q.User.Account, chosen); err != nil {
 		return err
 	}
-	q.Remember(chosen)
-	if q.Speak(chosen); chosen == nil {
-		q.Speak(i18n.Choose(q.R.Header.Get("Accept-Language"), q.Languages))
+	q.SetLanguageCookie(chosen)
+	if q.SetLanguage(chosen); chosen == nil {
+		q.SetLanguage(i18n.MatchAcceptLanguage(q.R.Header.Get("Accept-Language"), q.Languages))
 	}
-	q.Tell("/me", page.Note{Text: q.Say("me.language.done")})
+	q.RedirectFlash("/me", page.Flash{Text: q.Translate("me.language.done")})
 	return nil
 }
 
-// speakHere has this browser be spoken to in another language, while nobody is logged in.
-func (q *request) speakHere() error {
-	f, err := q.Form()
+// handleSetBrowserLanguage has this browser be spoken to in another language, while nobody is logged in.
+func (q *request) handleSetBrowserLanguage() error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	if chosen := i18n.Named(f.Get("language")); chosen != nil {
-		q.Remember(chosen)
+	if chosen := i18n.ForLanguage(f.Get("language")); chosen != nil {
+		q.SetLanguageCookie(chosen)
 	}
-	q.Redirect(page.LocalPath(q.PageOf()))
+	q.Redirect(page.SafeRedirectPath(q.ReturnURI()))
 	return nil
 }

@@ -16,14 +16,14 @@ import (
 	"redhen/provision/ident"
 )
 
-// inRunes is a language in which every text is a few signs and what is filled in.
-func inRunes(t *testing.T) *i18n.Words {
+// newPseudoLanguage is a language in which every text is a few signs and what is filled in.
+func newPseudoLanguage(t *testing.T) *i18n.Translator {
 	t.Helper()
 	var file strings.Builder
 	en := i18n.English()
-	holes := regexp.MustCompile(`\{[a-z-]+\}`)
+	placeholders := regexp.MustCompile(`\{[a-z-]+\}`)
 	for key := range en.Keys() {
-		fmt.Fprintf(&file, "%s = § %s\n", key, strings.Join(holes.FindAllString(textOf(en, key), -1), " § "))
+		fmt.Fprintf(&file, "%s = § %s\n", key, strings.Join(placeholders.FindAllString(rawMessage(en, key), -1), " § "))
 	}
 	w, err := i18n.Parse("xx", file.String())
 	if err != nil {
@@ -32,38 +32,38 @@ func inRunes(t *testing.T) *i18n.Words {
 	return w
 }
 
-// textOf is a text with its holes: nothing is filled in.
-func textOf(w *i18n.Words, key string) string { return w.Say(key) }
+// rawMessage is a text with its holes: nothing is filled in.
+func rawMessage(w *i18n.Translator, key string) string { return w.Translate(key) }
 
 var (
-	unseen = regexp.MustCompile(`(?s)<(script|style|code)[^>]*>.*?</(script|style|code)>|<textarea.*?</textarea>`)
-	read   = regexp.MustCompile(`(?:aria-label|placeholder|alt|title)="([^"]*)"`)
-	tags   = regexp.MustCompile(`<[^>]*>`)
-	word   = regexp.MustCompile(`[A-Za-z]{2,}`)
+	untranslatedElementPattern = regexp.MustCompile(`(?s)<(script|style|code)[^>]*>.*?</(script|style|code)>|<textarea.*?</textarea>`)
+	textAttributePattern       = regexp.MustCompile(`(?:aria-label|placeholder|alt|title)="([^"]*)"`)
+	htmlTagPattern             = regexp.MustCompile(`<[^>]*>`)
+	latinWordPattern           = regexp.MustCompile(`[A-Za-z]{2,}`)
 )
 
-// TestASecondLanguageIsOneFile: with all texts in another language, no page has a word
+// TestPages_HaveNoUntranslatedText: with all texts in another language, no page has a word
 // left that is not the name of somebody or something.
-func TestASecondLanguageIsOneFile(t *testing.T) {
-	w, _ := two(t)
-	w.away[boxKey(2).BoxID()] = true
-	w.care.returns = []rejoin.Return{{Box: boxKey(3).BoxID(), Name: "Hilda", House: "Hill Farm", Since: time.Now()}}
-	w.care.parted = &rejoin.Parted{Since: time.Now(), Here: []string{"Mill Lane"}, There: []string{"Oak Street"}}
-	w.near = []ident.BoxID{boxKey(2).BoxID()}
-	cfg := w.server.site.Config
-	cfg.Languages = []*i18n.Words{inRunes(t)}
+func TestPages_HaveNoUntranslatedText(t *testing.T) {
+	w, _ := newTwoHouseEnv(t)
+	w.offlineBoxes[testBoxKey(2).BoxID()] = true
+	w.maintenance.rejoinRequests = []rejoin.Request{{Box: testBoxKey(3).BoxID(), Name: "Hilda", House: "Hill Farm", Since: time.Now()}}
+	w.maintenance.diverged = &rejoin.Fork{Since: time.Now(), LocalHouses: []string{"Mill Lane"}, RemoteHouses: []string{"Oak Street"}}
+	w.nearbyBoxes = []ident.BoxID{testBoxKey(2).BoxID()}
+	cfg := w.server.renderer.Config
+	cfg.Languages = []*i18n.Translator{newPseudoLanguage(t)}
 	site, err := page.New(cfg, allTemplates()...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.server.site = site
-	b := w.loggedIn("ada")
+	w.server.renderer = site
+	b := w.newLoggedInBrowser("ada")
 	b.upload("/files/ada?do=upload", "files", "hens.txt", "…", "eggs.txt", "…")
 	b.post("/files/ada/eggs.txt?do=remove")
 	invite, _ := b.post("/invite/box")
 	wrong, _ := b.post("/circle/sides")
-	silly, _ := b.post("/circle/sides", "house", "Nowhere", "password", password)
-	gone, _ := b.post("/circle/takeover", "house1", "Oak Street", "password", password)
+	silly, _ := b.post("/circle/sides", "house", "Nowhere", "password", testPassword)
+	gone, _ := b.post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
 	bodies := map[string]string{"invite": invite, "sides, empty": wrong, "sides, no house": silly, "takeover": gone}
 	for _, path := range []string{
 		"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/files/ada/nothing", "/removed/ada", "/circle", "/circle/help?who=ben", "/circle/end?who=ben", "/circle/drill", "/circle/home",
@@ -72,15 +72,15 @@ func TestASecondLanguageIsOneFile(t *testing.T) {
 	} {
 		bodies[path], _ = b.get(path)
 	}
-	bodies["/login"], _ = w.browser().get("/login")
+	bodies["/login"], _ = w.newBrowser().get("/login")
 	names := strings.Fields("Ada Brown ada Ben Carter ben Riverside Mill Lane Mabel Oak Street Olive Hilda Hill Farm hens eggs txt update redhen http local dav kB GB MB Files")
 	for path, body := range bodies {
-		body = unseen.ReplaceAllString(body, " ")
-		text := tags.ReplaceAllString(body, " ")
-		for _, m := range read.FindAllStringSubmatch(body, -1) {
+		body = untranslatedElementPattern.ReplaceAllString(body, " ")
+		text := htmlTagPattern.ReplaceAllString(body, " ")
+		for _, m := range textAttributePattern.FindAllStringSubmatch(body, -1) {
 			text += " " + m[1]
 		}
-		for _, found := range word.FindAllString(html.UnescapeString(text), -1) {
+		for _, found := range latinWordPattern.FindAllString(html.UnescapeString(text), -1) {
 			if !slices.Contains(names, found) {
 				t.Errorf("%s says %q, which is not in the file", path, found)
 			}
@@ -88,11 +88,11 @@ func TestASecondLanguageIsOneFile(t *testing.T) {
 	}
 }
 
-// TestWhoeverChoosesALanguageHasItEverywhere: on the page "Me", for every browser of theirs and
+// TestLanguage_UserChoiceAppliesEverywhere: on the page "Me", for every browser of theirs and
 // every other box, and without a choice their browser decides.
-func TestWhoeverChoosesALanguageHasItEverywhere(t *testing.T) {
-	w, _ := two(t)
-	here, there := w.loggedIn("ada"), w.loggedIn("ada")
+func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
+	w, _ := newTwoHouseEnv(t)
+	here, there := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ada")
 	body, _ := here.get("/me")
 	if !strings.Contains(body, "Change my password") || !strings.Contains(body, ">Deutsch<") {
 		t.Fatal("English by itself, and German to choose")
@@ -103,7 +103,7 @@ func TestWhoeverChoosesALanguageHasItEverywhere(t *testing.T) {
 	if body, _ := there.get("/me"); !strings.Contains(body, "Mein Passwort ändern") {
 		t.Error("the other phone still speaks English")
 	}
-	ben := w.loggedIn("ben")
+	ben := w.newLoggedInBrowser("ben")
 	if body, _ := ben.get("/me"); !strings.Contains(body, "Change my password") {
 		t.Error("Ben speaks as Ada chose")
 	}
@@ -112,7 +112,7 @@ func TestWhoeverChoosesALanguageHasItEverywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := langpref.New(w, time.Now) // of another box, which has never heard of it
-	if chosen := other.Of(t.Context(), ada.ID); chosen == nil || chosen.Lang() != "de" {
+	if chosen := other.Preferred(t.Context(), ada.ID); chosen == nil || chosen.Lang() != "de" {
 		t.Errorf("another box has %v", chosen)
 	}
 	here.post("/me/language", "language", "")
@@ -121,10 +121,10 @@ func TestWhoeverChoosesALanguageHasItEverywhere(t *testing.T) {
 	}
 }
 
-// TestALanguageBeforeTheLogIn: the browser's, or the one that is chosen at the foot of the page.
-func TestALanguageBeforeTheLogIn(t *testing.T) {
-	w, _ := two(t)
-	b := w.browser()
+// TestLanguage_CanBeChosenBeforeLogin: the browser's, or the one that is chosen at the foot of the page.
+func TestLanguage_CanBeChosenBeforeLogin(t *testing.T) {
+	w, _ := newTwoHouseEnv(t)
+	b := w.newBrowser()
 	if body, _ := b.get("/login"); !strings.Contains(body, ">Deutsch<") || strings.Contains(body, ">English<") {
 		t.Error("the other language is not offered")
 	}

@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// TestAHenOnTheHomeScreen: phones find the circle's name, the first page, and icons that are
+// TestWebManifest_HasNameAndIcons: phones find the circle's name, the first page, and icons that are
 // what they say, small and of every size they ask for.
-func TestAHenOnTheHomeScreen(t *testing.T) {
-	w, _ := two(t)
-	b := w.browser()
+func TestWebManifest_HasNameAndIcons(t *testing.T) {
+	w, _ := newTwoHouseEnv(t)
+	b := w.newBrowser()
 	page, _ := b.get("/login")
 	if !strings.Contains(page, `<link rel="manifest" href="/manifest.webmanifest">`) {
 		t.Error("no page names the manifest")

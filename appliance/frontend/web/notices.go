@@ -10,17 +10,17 @@ import (
 )
 
 // Notices returns what of a person's first page must reach them in their app, in the language of the request's context.
-func (s *Server) Notices(r *http.Request, who ident.AccountID, login string) (list []status.Notice, _ error) {
-	q := &request{s, s.site.Request(nil, r)} // no page is written
-	q.Who = account.Session{Account: who, Name: login}
-	q.Speak(i18n.In(r.Context()))
+func (s *Server) Notices(r *http.Request, who ident.AccountID, login string) (list []status.Notification, _ error) {
+	q := &request{s, s.renderer.NewRequest(nil, r)} // no page is written
+	q.User = account.Session{Account: who, LoginName: login}
+	q.SetLanguage(i18n.FromContext(r.Context()))
 	report, err := s.cfg.Status.Report(q.R.Context())
 	if err != nil {
 		return nil, err
 	}
-	deeds, told := q.matters(report)
-	for _, d := range deeds {
-		list = append(list, status.Notice{Key: d.Key, Head: d.Head, Text: d.Text, Path: d.Path})
+	cards, faults := q.cardsAndFaults(report)
+	for _, d := range cards {
+		list = append(list, status.Notification{Key: d.Key, Title: d.Head, Text: d.Text, Path: d.Path})
 	}
-	return append(list, report.Notices(told)...), nil
+	return append(list, report.Notifications(faults)...), nil
 }

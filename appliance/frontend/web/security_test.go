@@ -17,18 +17,18 @@ import (
 	"redhen/provision/qr"
 )
 
-// TestARevokedAccountIsOut: when an account ends, so do its sessions and what they
+// TestRemoveAccount_InvalidatesSessionsAndCodes: when an account ends, so do its sessions and what they
 // have begun.
-func TestARevokedAccountIsOut(t *testing.T) {
-	w, b := ada(t)
+func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
 	body, _ := b.post("/invite/person", "person", "Clara")
-	clara := w.browser()
-	clara.post(pathIn(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", password)
+	clara := w.newBrowser()
+	clara.post(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	code := func() string {
 		body, _ := clara.post("/me/another")
-		return pathIn(t, body, "/enter/")
+		return extractLinkPath(t, body, "/enter/")
 	}()
-	upload := clara.beginUpload("/upload/clara/x.txt?size=5")
+	upload := clara.startChunkedUpload("/upload/clara/x.txt?size=5")
 	if err := w.RemoveAccount(t.Context(), "clara"); err != nil {
 		t.Fatal(err)
 	}
@@ -37,33 +37,33 @@ func TestARevokedAccountIsOut(t *testing.T) {
 			t.Errorf("%s: %d", path, res.StatusCode)
 		}
 	}
-	thief := w.browser()
+	thief := w.newBrowser()
 	thief.post(code)
 	if res := thief.do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == http.StatusOK {
 		t.Error("her code still logs somebody in")
 	}
 }
 
-// TestOwnersHearOfGuessing: wrong passwords are refused, then slowed, and whoever
+// TestLogin_ThrottlesAndWarnsOfFailures: wrong passwords are refused, then slowed, and whoever
 // they were meant for reads it when they log in.
-func TestOwnersHearOfGuessing(t *testing.T) {
-	w := newWorld(t)
-	w.found()
-	thief := w.browser()
+func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
+	w := newTestEnv(t)
+	w.createCircle()
+	thief := w.newBrowser()
 	for i := range 40 {
 		thief.post("/login", "login", "ada", "password", fmt.Sprint("guess number ", i))
 	}
 	if body, code := thief.post("/login", "login", "ada", "password", "one more guess"); code != 429 || !strings.Contains(body, "tried too often") {
 		t.Errorf("not slowed: %d", code)
 	}
-	if was, tell := w.server.guesses.take("ada"); !tell || was.wrong != 41 {
-		t.Errorf("%+v", was)
+	if stats, warn := w.server.failedLogins.takeFailures("ada"); !warn || stats.failures != 41 {
+		t.Errorf("%+v", stats)
 	}
 	for range 7 {
-		w.server.guesses.count("ada", account.ErrWrong)
+		w.server.failedLogins.recordFailure("ada", account.ErrWrongCredentials)
 	}
-	w.server.guesses.count("ada", account.ErrBusy) // says nothing about the password
-	own := w.browser()
+	w.server.failedLogins.recordFailure("ada", account.ErrHasherBusy) // says nothing about the password
+	own := w.newBrowser()
 	own.cookies = map[string]string{}
 	login := func(from string) *http.Response {
 		r := httptest.NewRequest("POST", "/login", strings.NewReader("login=ben&password=three+brown+hens"))
@@ -72,28 +72,28 @@ func TestOwnersHearOfGuessing(t *testing.T) {
 		r.Header.Set("Origin", "http://"+own.host)
 		return own.do(r)
 	}
-	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for range 7 {
-		w.server.guesses.count("ben", account.ErrWrong)
+		w.server.failedLogins.recordFailure("ben", account.ErrWrongCredentials)
 	}
 	res := login("192.168.1.77:4711")
 	body, _ := own.get(res.Header.Get("Location"))
-	has(t, body, "Somebody typed a wrong password for you 7 times", "Nobody got in.")
-	if _, tell := w.server.guesses.take("ben"); tell {
+	assertContains(t, body, "Somebody typed a wrong password for you 7 times", "Nobody got in.")
+	if _, warn := w.server.failedLogins.takeFailures("ben"); warn {
 		t.Error("he is told twice")
 	}
 }
 
-// TestAZipBombStaysAZip: nothing that people store is unpacked here.
-func TestAZipBombStaysAZip(t *testing.T) {
-	_, b := ada(t)
+// TestFiles_NeverDecompressZipBomb: nothing that people store is unpacked here.
+func TestFiles_NeverDecompressZipBomb(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
 	var bomb bytes.Buffer
 	z := zip.NewWriter(&bomb)
 	f, err := z.Create("zeros")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := io.CopyN(f, zeros{}, 64<<20); err != nil {
+	if _, err := io.CopyN(f, zeroReader{}, 64<<20); err != nil {
 		t.Fatal(err)
 	}
 	if err := z.Close(); err != nil {
@@ -105,7 +105,7 @@ func TestAZipBombStaysAZip(t *testing.T) {
 			t.Errorf("%s: %d, %d bytes", path, code, len(body))
 		}
 	}
-	if got := b.body(b.do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))); got != bomb.String() {
+	if got := b.readBody(b.do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))); got != bomb.String() {
 		t.Error("it is not what was stored")
 	}
 	res := b.do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))
@@ -114,13 +114,13 @@ func TestAZipBombStaysAZip(t *testing.T) {
 	}
 }
 
-type zeros struct{}
+type zeroReader struct{}
 
-func (zeros) Read(b []byte) (int, error) { clear(b); return len(b), nil }
+func (zeroReader) Read(b []byte) (int, error) { clear(b); return len(b), nil }
 
-// TestNoPageIsFramedOrAsksElsewhere: each page forbids frames and strangers' things.
-func TestNoPageIsFramedOrAsksElsewhere(t *testing.T) {
-	_, b := ada(t)
+// TestPages_ForbidFramingAndForeignResources: each page forbids frames and strangers' things.
+func TestPages_ForbidFramingAndForeignResources(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
 	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	for _, path := range []string{"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/circle", "/me", "/box", "/invite/box", "/invite/person", "/removed/ada", "/forgot", "/nothing"} {
 		res := b.do(httptest.NewRequest("GET", path, nil))
@@ -128,7 +128,7 @@ func TestNoPageIsFramedOrAsksElsewhere(t *testing.T) {
 		if !strings.Contains(policy, "frame-ancestors 'none'") || !strings.Contains(policy, "default-src 'none'") || res.Header.Get("X-Frame-Options") != "DENY" {
 			t.Errorf("%s: %v", path, res.Header)
 		}
-		body := b.body(res)
+		body := b.readBody(res)
 		for _, bad := range []string{` style="`, ` onclick=`, "<style", "<script>", `src="http`, "javascript:"} {
 			if strings.Contains(body, bad) {
 				t.Errorf("%s has %q in place", path, bad)
@@ -137,62 +137,62 @@ func TestNoPageIsFramedOrAsksElsewhere(t *testing.T) {
 	}
 }
 
-// TestACookieCountsAtItsHostAlone: a browser, or somebody who took it, shows it at
+// TestSessionCookie_IsBoundToHost: a browser, or somebody who took it, shows it at
 // another name of the same box in vain; it is made anew there, and by renewal only here.
-func TestACookieCountsAtItsHostAlone(t *testing.T) {
-	_, b := ada(t)
-	at := func(host string) int {
+func TestSessionCookie_IsBoundToHost(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	statusAt := func(host string) int {
 		b.host = host
 		return b.do(httptest.NewRequest("GET", "/me", nil)).StatusCode
 	}
 	home := b.host
 	for host, want := range map[string]int{home: 200, home + ":8080": 200, "mill-lane.local": 303, "192.168.1.21": 303, "localhost": 303, "redhen.local": 303} {
-		if got := at(host); got != want {
+		if got := statusAt(host); got != want {
 			t.Errorf("%s: %d, want %d", host, got, want)
 		}
 	}
 	b.host = home
-	plain, _, err := b.w.accounts.Login(t.Context(), "ada", password)
+	plain, _, err := b.env.accounts.Login(t.Context(), "ada", testPassword)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.cookies[sessionCookie] = plain // a session of no browser, such as a drill's
-	if got := at(home); got != http.StatusSeeOther {
+	b.cookies[sessionCookieName] = plain // a session of no browser, such as a drill's
+	if got := statusAt(home); got != http.StatusSeeOther {
 		t.Errorf("a session without a host: %d", got)
 	}
 }
 
-// TestTenThousandGuesses: nearly all are refused before anything is hashed, the owner
+// TestLogin_ThrottlesTenThousandGuesses: nearly all are refused before anything is hashed, the owner
 // gets in from home all the while, and reads of it.
-func TestTenThousandGuesses(t *testing.T) {
-	w, _ := ada(t)
+func TestLogin_ThrottlesTenThousandGuesses(t *testing.T) {
+	w, _ := newSingleBoxEnv(t)
 	now := time.Now()
 	w.now = func() time.Time { return now }
-	ctx := account.WithSource(t.Context(), netip.MustParseAddr("203.0.113.9"))
+	ctx := account.WithSourceAddr(t.Context(), netip.MustParseAddr("203.0.113.9"))
 	hashed := 0
 	for i := range 10_000 {
 		now = now.Add(time.Second)
 		_, _, err := w.accounts.Login(ctx, "ada", fmt.Sprint("guess number ", i))
-		w.server.guesses.count("ada", err)
-		if errors.Is(err, account.ErrWrong) {
+		w.server.failedLogins.recordFailure("ada", err)
+		if errors.Is(err, account.ErrWrongCredentials) {
 			hashed++
-		} else if _, slow := errors.AsType[*account.SlowError](err); !slow {
+		} else if _, slow := errors.AsType[*account.ThrottledError](err); !slow {
 			t.Fatal(err)
 		}
 	}
 	if hashed > 40 {
 		t.Errorf("%d of 10,000 guesses were looked at", hashed)
 	}
-	own := w.browser()
-	body, _ := own.post("/login", "login", "ada", "password", password)
-	has(t, body, "Somebody typed a wrong password for you 10000 times", "Nobody got in.")
+	own := w.newBrowser()
+	body, _ := own.post("/login", "login", "ada", "password", testPassword)
+	assertContains(t, body, "Somebody typed a wrong password for you 10000 times", "Nobody got in.")
 }
 
-// TestNoPathLeadsOut: no way of writing a path leads out of one's own files.
-func TestNoPathLeadsOut(t *testing.T) {
-	w, b := ada(t)
-	w.admit(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	w.loggedIn("ben").upload("/files/ben?do=upload", "files", "secret.txt", "ben's own words")
+// TestFiles_PreventPathTraversal: no way of writing a path leads out of one's own files.
+func TestFiles_PreventPathTraversal(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	w.newLoggedInBrowser("ben").upload("/files/ben?do=upload", "files", "secret.txt", "ben's own words")
 	for _, path := range []string{
 		"/get/ada/../ben/secret.txt", "/get/ada/..%2fben/secret.txt", "/get/ada/%2e%2e/ben/secret.txt", "/get/ben/secret.txt", "/get/ada/..%5c..%5cben%5csecret.txt",
 		"/get/ada//../../ben/secret.txt", "/get/ada/%00/secret.txt", "/get/..%2f..%2fetc/passwd", "/files/ben", "/zip/ben/", "/zip/ada/..%2fben", "/removed/ben",
@@ -200,7 +200,7 @@ func TestNoPathLeadsOut(t *testing.T) {
 	} {
 		for range 3 {
 			res := b.do(httptest.NewRequest("GET", path, nil))
-			if body := b.body(res); strings.Contains(body, "ben's own words") || strings.Contains(body, "root:") || strings.Contains(body, "secret.txt is") {
+			if body := b.readBody(res); strings.Contains(body, "ben's own words") || strings.Contains(body, "root:") || strings.Contains(body, "secret.txt is") {
 				t.Errorf("%s: %d %s", path, res.StatusCode, body)
 			}
 			if path = res.Header.Get("Location"); res.StatusCode/100 != 3 || path == "" {
@@ -220,15 +220,15 @@ func TestNoPathLeadsOut(t *testing.T) {
 
 // FuzzPicture: whatever somebody uploads as the photo of a code, the page answers in words.
 func FuzzPicture(f *testing.F) {
-	w := newWorld(f)
-	b := w.browser()
-	code, err := qr.Draw("http://redhen.local/p#X")
+	w := newTestEnv(f)
+	b := w.newBrowser()
+	code, err := qr.Encode("http://redhen.local/p#X")
 	if err != nil {
 		f.Fatal(err)
 	}
-	whole := code.PNG(2)
-	f.Add(whole)
-	f.Add(whole[:len(whole)/2])
+	valid := code.PNG(2)
+	f.Add(valid)
+	f.Add(valid[:len(valid)/2])
 	f.Add([]byte("GIF89a\xff\xff\xff\xff"))
 	f.Add([]byte("\xff\xd8\xff\xe0\x00\x10JFIF"))
 	f.Fuzz(func(t *testing.T, picture []byte) {
@@ -238,20 +238,20 @@ func FuzzPicture(f *testing.F) {
 	})
 }
 
-func TestALogoutEndsTheCookieAndLeavesTheBrowserKnown(t *testing.T) {
-	w, b := ada(t)
+func TestLogout_RevokesCookieButKeepsBrowserTrusted(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
 	now := time.Now()
 	w.now = func() time.Time { return now }
-	thief := w.browser()
-	thief.cookies[sessionCookie] = b.cookies[sessionCookie]
+	thief := w.newBrowser()
+	thief.cookies[sessionCookieName] = b.cookies[sessionCookieName]
 	b.post("/logout")
 	if thief.get("/files/ada"); !strings.HasPrefix(thief.path, "/login") {
 		t.Errorf("a copy of the cookie opens %s", thief.path)
 	}
 	for i := range 10 {
-		w.browser().post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
+		w.newBrowser().post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
 	}
-	if _, code := b.post("/login", "login", "ada", "password", password); code != http.StatusOK {
+	if _, code := b.post("/login", "login", "ada", "password", testPassword); code != http.StatusOK {
 		t.Errorf("behind the address of a guesser: %d", code)
 	}
 }

@@ -10,126 +10,126 @@ import (
 	"redhen/appliance/system/firstboot"
 )
 
-const sessionCookie = page.SessionCookie
+const sessionCookieName = page.SessionCookie
 
-// session returns whose request this is. At redhen.local nobody is logged in.
-func (s *Server) session(q *page.Request) (who account.Session, ok bool) {
-	shown, ok := cookie.Token(q.R)
-	if !ok || page.HostOf(q.R.Host) == page.CommonName {
+// sessionFromCookie returns whose request this is. At redhen.local nobody is logged in.
+func (s *Server) sessionFromCookie(q *page.Request) (who account.Session, ok bool) {
+	cookieToken, ok := cookie.SessionToken(q.R)
+	if !ok || page.NormalizeHost(q.R.Host) == page.SharedHostName {
 		return account.Session{}, false
 	}
-	who, err := s.cfg.Sessions.Verify(shown)
-	if err != nil || who.Host != page.HostOf(q.R.Host) {
+	who, err := s.cfg.Sessions.VerifySession(cookieToken)
+	if err != nil || who.Host != page.NormalizeHost(q.R.Host) {
 		return account.Session{}, false
 	}
-	if who.Renew && q.R.Method == http.MethodGet {
-		if token, fresh, err := s.cfg.Sessions.Renew(shown); err == nil {
-			s.setCookie(q, token)
+	if who.NeedsRenewal && q.R.Method == http.MethodGet {
+		if token, fresh, err := s.cfg.Sessions.RenewSession(cookieToken); err == nil {
+			s.setSessionCookie(q, token)
 			who = fresh
 		}
 	}
 	return who, true
 }
 
-// setCookie has the browser show a session at this host name, and nowhere else.
-func (s *Server) setCookie(q *page.Request, token string) {
-	host := page.HostOf(q.R.Host)
-	if host == page.CommonName {
+// setSessionCookie has the browser show a session at this host name, and nowhere else.
+func (s *Server) setSessionCookie(q *page.Request, token string) {
+	host := page.NormalizeHost(q.R.Host)
+	if host == page.SharedHostName {
 		return
 	}
-	bound, who, err := s.cfg.Sessions.Bind(token, host)
+	bound, who, err := s.cfg.Sessions.BindSessionToHost(token, host)
 	if err != nil {
 		s.cfg.Logger.Warn("session", "err", err) // revoked in this moment: the next page asks for the password
 		return
 	}
-	page.SetSession(q.W, q.R, bound, who)
+	page.SetSessionCookies(q.W, q.R, bound, who)
 }
 
-func (q *request) loginPage() error {
-	if !q.cfg.Circle.Claimed() {
+func (q *request) handleLoginPage() error {
+	if !q.cfg.Circle.IsClaimed() {
 		q.Redirect("/claim")
 		return nil
 	}
-	if q.cfg.Circle.Left() { // it knows nobody any more
+	if q.cfg.Circle.HasRetired() { // it knows nobody any more
 		q.Redirect("/box/retire")
 		return nil
 	}
-	if q.Who.Account != "" {
-		q.Redirect(page.LocalPath(q.R.FormValue("to")))
+	if q.User.Account != "" {
+		q.Redirect(page.SafeRedirectPath(q.R.FormValue("to")))
 		return nil
 	}
 	f := q.NewForm()
 	f.Values["login"] = q.R.FormValue("login") // of somebody who just arrived
-	return q.showLogin(f)
+	return q.renderLogin(f)
 }
 
 // loginBody is the box, whether its card asks for a new password, and whether passkeys
 // work here: they belong to the circle's public name.
 type loginBody struct {
-	page.ThisBox
+	page.BoxNames
 	Reset, Passkeys bool
 	Lost            bool // this browser was logged in, and nobody logged out here
-	App             bool // an app has sent them here
+	FromApp         bool // an app has sent them here
 }
 
-func (q *request) showLogin(f *page.Form) error {
-	body := loginBody{ThisBox: q.ThisBox(), Reset: q.start().Doing == firstboot.AskReset, Passkeys: q.R.TLS != nil && q.domain() != ""}
-	_, none := q.R.Cookie(sessionCookie)
-	body.Lost = none == nil && !f.Failed()
-	body.App = connectui.Asks(f.Get("to"))
-	p := page.Page{Title: q.Say("login.title"), Form: f, Body: body}
+func (q *request) renderLogin(f *page.Form) error {
+	body := loginBody{BoxNames: q.LocalBoxNames(), Reset: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword, Passkeys: q.R.TLS != nil && q.publicDomain() != ""}
+	_, cookieErr := q.R.Cookie(sessionCookieName)
+	body.Lost = cookieErr == nil && !f.Failed()
+	body.FromApp = connectui.IsApprovalPath(f.Get("to"))
+	p := page.Page{Title: q.Translate("login.title"), Form: f, Body: body}
 	if q.R.URL.Query().Get("out") == "here" {
-		p.Note = &page.Note{Text: q.Say("login.out.here")}
+		p.Flash = &page.Flash{Text: q.Translate("login.out.here")}
 	}
-	return q.Show("login", p)
+	return q.Render("login", p)
 }
 
-func (q *request) login() error {
-	f, err := q.Form()
+func (q *request) handleLogin() error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	if !f.Needs("login", "password") {
+	if !f.Require("login", "password") {
 		if f.Get("login") == "" {
-			f.Wrong("login", "need.who") // it was chosen long ago
+			f.AddError("login", "need.who") // it was chosen long ago
 		}
-		return q.showLogin(f)
+		return q.renderLogin(f)
 	}
 	login := f.Get("login")
-	if err := q.enter(login, f.Get("password")); err != nil {
-		if a, unknown := q.cfg.Circle.Account(login); unknown == nil {
-			q.guesses.count(a.Name, err)
+	if err := q.logInWithPassword(login, f.Get("password")); err != nil {
+		if a, lookupErr := q.cfg.Circle.Account(login); lookupErr == nil {
+			q.failedLogins.recordFailure(a.Name, err)
 		}
-		if !f.Blame(err, "login", "password") {
+		if !f.SetError(err, "login", "password") {
 			return err
 		}
-		return q.showLogin(f)
+		return q.renderLogin(f)
 	}
-	if was, tell := q.guesses.take(q.Who.Name); tell {
-		q.Tell(page.LocalPath(f.Get("to")), page.Note{Bad: true, Text: q.Say("guessed", "n", was.wrong, "since", q.When(was.since)), Lines: []string{q.Say("guessed.do")}})
+	if stats, warn := q.failedLogins.takeFailures(q.User.LoginName); warn {
+		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failures, "since", q.FormatTime(stats.firstFailure)), Details: []string{q.Translate("guessed.do")}})
 		return nil
 	}
-	q.Redirect(page.LocalPath(f.Get("to")))
+	q.Redirect(page.SafeRedirectPath(f.Get("to")))
 	return nil
 }
 
-// enter logs a person in; the answer carries the cookie.
-func (q *request) enter(login, password string) error {
+// logInWithPassword logs a person in; the answer carries the cookie.
+func (q *request) logInWithPassword(login, password string) error {
 	token, s, err := q.cfg.Sessions.Login(q.R.Context(), login, password)
 	if err == nil {
-		q.setCookie(q.Request, token)
-		q.Who = s
+		q.setSessionCookie(q.Request, token)
+		q.User = s
 	}
 	return err
 }
 
-// logout ends the session of this browser, so that a copy of its cookie opens nothing either.
-func (q *request) logout() error {
+// handleLogout ends the session of this browser, so that a copy of its cookie opens nothing either.
+func (q *request) handleLogout() error {
 	to := "/login"
-	if token, ok := cookie.Token(q.R); ok && !q.cfg.Sessions.Logout(q.R.Context(), token) {
+	if token, ok := cookie.SessionToken(q.R); ok && !q.cfg.Sessions.Logout(q.R.Context(), token) {
 		to += "?out=here"
 	}
-	cookie.Set(q.W, q.R, http.Cookie{Name: sessionCookie, Path: "/", MaxAge: -1})
+	cookie.Set(q.W, q.R, http.Cookie{Name: sessionCookieName, Path: "/", MaxAge: -1})
 	q.Redirect(to)
 	return nil
 }

@@ -9,34 +9,34 @@ import (
 
 // mountSites serves the pages of those who make websites.
 func (s *Server) mountSites() {
-	if s.cfg.Sites.Sites == nil || s.cfg.Gate == nil || s.cfg.OnlyShows != nil {
+	if s.cfg.Sites.Sites == nil || s.cfg.SiteAccess == nil || s.cfg.ReadOnlyReason != nil {
 		return
 	}
-	s.sites = sitesui.New(s.cfg.Sites, sitesui.Beside{
-		Gate: s.cfg.Gate, Files: s.files, Spaces: s.cfg.Spaces, Keeper: s.cfg.Circle,
-		Doors: func(q *page.Request) linksui.Doors { return (&request{s, q}).linkDoors() },
+	s.sitePages = sitesui.New(s.cfg.Sites, sitesui.FrontendDeps{
+		Gate: s.cfg.SiteAccess, Files: s.filePages, Spaces: s.cfg.Spaces, BoxSettings: s.cfg.Circle,
+		BaseURLs: func(q *page.Request) linksui.BaseURLs { return (&request{s, q}).shareLinkBaseURLs() },
 	})
-	s.mount(s.sites.Routes())
-	for pattern, fn := range s.sites.Open() {
-		s.open(pattern, func(q *request) error { return fn(q.Request) })
+	s.mountAuthenticated(s.sitePages.Routes())
+	for pattern, fn := range s.sitePages.PublicRoutes() {
+		s.routePublic(pattern, func(q *request) error { return fn(q.Request) })
 	}
 }
 
-// sitesLeft asks a keeper about sites that have no maker left.
-func (q *request) sitesLeft() []deed {
-	if q.sites == nil {
+// orphanedSiteCards asks a keeper about sites that have no maker left.
+func (q *request) orphanedSiteCards() []actionCard {
+	if q.sitePages == nil {
 		return nil
 	}
-	if n := q.sites.Orphans(); n > 0 {
-		return []deed{{Key: "sites-left", Head: q.Say("sites.left.head", "n", n), Text: q.Say("sites.left.text"), Path: sitesui.LeftPath, Button: q.Say("deed.answer")}}
+	if n := q.sitePages.OrphanCount(); n > 0 {
+		return []actionCard{{Key: "sites-left", Head: q.Translate("sites.left.head", "n", n), Text: q.Translate("sites.left.text"), Path: sitesui.OrphansPath, Button: q.Translate("deed.answer")}}
 	}
 	return nil
 }
 
-// sitesAfter says what becomes of somebody's sites when their account ends.
-func (q *request) sitesAfter(who ident.AccountID) string {
-	if q.sites == nil {
+// siteRemovalNotice says what becomes of somebody's sites when their account ends.
+func (q *request) siteRemovalNotice(who ident.AccountID) string {
+	if q.sitePages == nil {
 		return ""
 	}
-	return q.sites.After(q.Request, who)
+	return q.sitePages.AccountClosureNotice(q.Request, who)
 }

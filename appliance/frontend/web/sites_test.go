@@ -9,28 +9,28 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func TestSitesWaitForAnOldBox(t *testing.T) {
-	w, b := ada(t)
+func TestSites_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
 	cfg := w.server.cfg
 	all := site.New(site.Config{Circle: w.node, Box: cfg.Box})
-	cfg.Sites.Sites, cfg.Gate = &all, access.New(access.Config{Sites: all})
+	cfg.Sites.Sites, cfg.SiteAccess = &all, access.New(access.Config{Sites: all})
 	server, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
 	*w.server = *server
-	w.admit(2, "Oak Street", "oak", "ben", "Ben Miller")
-	w.decide(circlestate.Command{SetBox: &circlestate.SetBox{Settings: circlestate.BoxSettings{Reads: 2}}})
+	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
+	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	list, _ := b.get("/sites")
 	asked, _ := b.get("/sites/new")
 	sent, _ := b.post("/sites/new", "title", "Eggs", "starter", "empty")
 	for _, body := range []string{list, asked, sent} {
-		has(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		assertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
 		if strings.Contains(body, `name="title"`) {
 			t.Error("a site is offered")
 		}
 	}
-	if made, err := all.All(); err != nil || len(made) > 0 {
+	if made, err := all.List(); err != nil || len(made) > 0 {
 		t.Errorf("at level 1 there are sites: %v, %v", made, err)
 	}
 }

@@ -67,200 +67,200 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// Circle is what people decide; *circle.Circle does it.
-type Circle interface {
-	Founder
-	People
-	connectui.Devices
-	recoveryui.Losses
-	maintenanceui.Leaving
-	giftui.Giver
-	Invites
-	Wishes
+// CircleService is what people decide; *circle.Circle does it.
+type CircleService interface {
+	EnrollmentService
+	AccountService
+	connectui.AppPasswordStore
+	recoveryui.LossManager
+	maintenanceui.Retirer
+	giftui.GiftPreparer
+	InvitationService
+	SettingsService
 }
 
-// Founder brings a fresh box into a circle, and others to it.
-type Founder interface {
-	Claimed() bool
-	Left() bool
+// EnrollmentService brings a fresh box into a circle, and others to it.
+type EnrollmentService interface {
+	IsClaimed() bool
+	HasRetired() bool
 	Roster() *roster.State
-	Found(ctx context.Context, name string, place circle.Place, keeper circle.Person) error
-	Join(ctx context.Context, ticket string, place circle.Place, keeper circle.Person, progress func(pair.Progress)) error
-	// Peek tells where an invite leads, and asks for nothing.
-	Peek(ctx context.Context, ticket string) (pair.Seen, error)
+	Create(ctx context.Context, name string, place circle.BoxLocation, keeper circle.UserDetails) error
+	Join(ctx context.Context, ticket string, place circle.BoxLocation, keeper circle.UserDetails, progress func(pair.JoinProgress)) error
+	// PreviewTicket tells where an invite leads, and asks for nothing.
+	PreviewTicket(ctx context.Context, ticket string) (pair.TicketPreview, error)
 	InviteBox(ttl time.Duration) (ticket.Ticket, error)
-	// Unreceived reports whether the box is a gift that waits for its keeper; Receive is by the keeper.
-	Unreceived() bool
-	Receive(ctx context.Context, keeper circle.Person) error
+	// IsUnclaimedGift reports whether the box is a gift that waits for its keeper; Receive is by the keeper.
+	IsUnclaimedGift() bool
+	ClaimGift(ctx context.Context, keeper circle.UserDetails) error
 }
 
-// People are the accounts of the circle.
-type People interface {
+// AccountService are the accounts of the circle.
+type AccountService interface {
 	Accounts() ([]circlestate.Account, error)
 	Account(login string) (circlestate.Account, error)
-	FreeLogin(person string) string
+	SuggestLogin(person string) string
 	SetPassword(ctx context.Context, login, old, password string) error
 	// EndSessions logs a person out of every browser.
 	EndSessions(ctx context.Context, login string) error
 	RemovePasskey(ctx context.Context, id ident.AccountID, key []byte) error
 	InviteAccount(ctx context.Context, by ident.AccountID, login, fullName string) (circle.Invitation, error)
-	// Invited returns what an invitation says, false when it does not hold; zero: unknown here.
-	Invited(code string) (circlestate.Invite, bool)
-	// Apart reports whether this box may not have heard yet what others know.
-	Apart() bool
-	UseInvite(ctx context.Context, code string, p circle.Person) (circlestate.Account, error)
+	// LookupInvitation returns what an invitation says, false when it does not hold; zero: unknown here.
+	LookupInvitation(code string) (circlestate.Invite, bool)
+	// Partitioned reports whether this box may not have heard yet what others know.
+	Partitioned() bool
+	RedeemInvitation(ctx context.Context, code string, p circle.UserDetails) (circlestate.Account, error)
 	RemoveAccount(ctx context.Context, login string) error
 }
 
-// Invites are invitations to people that hold, and the help that a keeper gives.
-type Invites interface {
+// InvitationService are invitations to people that hold, and the help that a keeper gives.
+type InvitationService interface {
 	Invitations() ([]circlestate.Invite, error)
-	Uninvite(ctx context.Context, hash [32]byte, by ident.AccountID) error
-	// HelpWithPassword sets a new password by a code.
-	HelpWithPassword(ctx context.Context, code, password string) (circlestate.Account, error)
+	RevokeInvitation(ctx context.Context, hash [32]byte, by ident.AccountID) error
+	// ResetPasswordWithCode sets a new password by a code.
+	ResetPasswordWithCode(ctx context.Context, code, password string) (circlestate.Account, error)
 }
 
-// Wishes are what a keeper decides about this box, and a person about their files.
-type Wishes interface {
-	BoxWishes() (circlestate.BoxSettings, error)
-	Wish(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
+// SettingsService are what a keeper decides about this box, and a person about their files.
+type SettingsService interface {
+	BoxSettings() (circlestate.BoxSettings, error)
+	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 	// Rename gives this box and its house other names; see circle.Circle.
 	Rename(ctx context.Context, by ident.AccountID, house, box string) error
-	Copies(login string) (int, error)
-	SetCopies(ctx context.Context, login string, n int) error
+	WantedCopies(login string) (int, error)
+	SetWantedCopies(ctx context.Context, login string, n int) error
 }
 
-// Desk is where boxes wait that want to join; *pair.Desk does it.
-type Desk interface {
-	Pending() []pair.Pending
-	Tickets() []pair.Issued
+// BoxInviter is where boxes wait that want to join; *pair.Inviter does it.
+type BoxInviter interface {
+	PendingJoins() []pair.PendingJoin
+	Tickets() []pair.IssuedTicket
 	Approve(ctx context.Context, box ident.BoxID) error
 	Reject(box ident.BoxID) error
 	Revoke(ticket string) error
 }
 
-// Sessions know who somebody is; *account.Accounts does it.
-type Sessions interface {
+// SessionService know who somebody is; *account.Authenticator does it.
+type SessionService interface {
 	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
-	Verify(token string) (account.Session, error)
-	Renew(token string) (string, account.Session, error)
+	VerifySession(token string) (account.Session, error)
+	RenewSession(token string) (string, account.Session, error)
 	// Logout ends a session; false: at other boxes only when they are in reach.
 	Logout(ctx context.Context, token string) (everywhere bool)
-	// Bind gives a session for a browser, which shows it at one host name alone.
-	Bind(token, host string) (string, account.Session, error)
-	// Issue logs somebody in who proved otherwise who they are.
-	Issue(id ident.AccountID) (token string, s account.Session, err error)
-	Codes
-	connectui.Knocks
+	// BindSessionToHost gives a session for a browser, which shows it at one host name alone.
+	BindSessionToHost(token, host string) (string, account.Session, error)
+	// IssueSession logs somebody in who proved otherwise who they are.
+	IssueSession(id ident.AccountID) (token string, s account.Session, err error)
+	LoginCodeService
+	connectui.LoginFlowService
 }
 
-// Reports answer whether everything is safe; *status.Watch does it.
-type Reports interface {
+// StatusReporter answer whether everything is safe; *status.Monitor does it.
+type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
-	DiaryFor(reader ident.AccountID, in *i18n.Words, limit int) ([]status.Line, error)
-	RoomMade(whose ident.AccountID, in *i18n.Words, limit int) ([]status.Line, error)
-	maintenanceui.Neighbours
+	EventLogFor(reader ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
+	EarlyPurgeEvents(whose ident.AccountID, in *i18n.Translator, limit int) ([]status.EventLine, error)
+	maintenanceui.NearbyBoxLister
 }
 
-// Spaces finds the spaces that an account may see.
-type Spaces interface {
-	// Names returns their names; that of the account's own space is the login name.
-	Names(ctx context.Context, account ident.AccountID) ([]string, error)
+// SpaceOpener finds the spaces that an account may see.
+type SpaceOpener interface {
+	// SpaceNames returns their names; that of the account's own space is the login name.
+	SpaceNames(ctx context.Context, account ident.AccountID) ([]string, error)
 	// Space returns the account's view of one, space.ErrNotFound when it has none of that name.
 	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 }
 
-// Claim guards a fresh box; *Rule does it.
-type Claim interface {
+// ClaimGuard guards a fresh box; *Rule does it.
+type ClaimGuard interface {
 	// NeedsCode reports whether somebody at this address must know the code.
 	NeedsCode(from netip.Addr) bool
 	// Check returns nil when the box may be claimed from this address with this code, else
-	// ErrCode, ErrClosed or *account.SlowError.
+	// ErrWrongClaimCode, ErrClosed or *account.ThrottledError.
 	Check(from netip.Addr, code string) error
 }
 
-// Care is what people do for the circle and the box; see package care.
-type Care struct {
-	Restored  func(context.Context) error // records a restore from an old copy
-	Drills    maintenanceui.Drills
-	Scrubber  maintenanceui.Scrubber
-	Updates   maintenanceui.Updates   // nil: the box has no slots
-	Disks     maintenanceui.DataDisks // nil: the same
-	Strangers maintenanceui.Strangers
-	Anew      maintenanceui.Anew
-	Bakery    giftui.Bakery // nil: the box writes no cards
+// MaintenanceConfig is what people do for the circle and the box; see package care.
+type MaintenanceConfig struct {
+	RecordRestore func(context.Context) error // records a restore from an old copy
+	Drills        maintenanceui.DrillRunner
+	Scrubber      maintenanceui.Scrubber
+	Updates       maintenanceui.Updater          // nil: the box has no slots
+	Disks         maintenanceui.DataDiskSelector // nil: the same
+	PublicDHT     maintenanceui.ExternalPeerConfig
+	FactoryReset  maintenanceui.FactoryResetter
+	CardWriter    giftui.CardFlasher // nil: the box writes no cards
 }
 
-// FoundDisks are disks with the data of a box that ran from another card.
-type FoundDisks interface {
-	Found() []datadisk.Target
-	// GoOn has this box be that one, after a restart.
-	GoOn(device string) (datadisk.Target, error)
+// DiskAdopter are disks with the data of a box that ran from another card.
+type DiskAdopter interface {
+	AdoptableDisks() []datadisk.Candidate
+	// AdoptDisk has this box be that one, after a restart.
+	AdoptDisk(device string) (datadisk.Candidate, error)
 }
 
-// Start is what the card of the box asks for, and how far that is; *firstboot.Start does it.
-type Start interface {
+// FirstBootSetup is what the card of the box asks for, and how far that is; *firstboot.Setup does it.
+type FirstBootSetup interface {
 	State() firstboot.State
 	Changed() <-chan struct{}
-	// Received forgets the code of the gift card.
-	Received()
-	// Keeper and Reset are the login name of this box's keeper, and a new password for it.
-	Keeper() (string, error)
-	Reset(ctx context.Context, password string) error
+	// ClearClaimCode forgets the code of the gift card.
+	ClearClaimCode()
+	// KeeperLogin and Reset are the login name of this box's keeper, and a new password for it.
+	KeeperLogin() (string, error)
+	ResetKeeperPassword(ctx context.Context, password string) error
 }
 
 var (
-	_ Start    = (*firstboot.Start)(nil)
-	_ Circle   = (*circle.Circle)(nil)
-	_ Desk     = (*pair.Desk)(nil)
-	_ Sessions = (*account.Accounts)(nil)
-	_ Reports  = (*status.Watch)(nil)
+	_ FirstBootSetup = (*firstboot.Setup)(nil)
+	_ CircleService  = (*circle.Circle)(nil)
+	_ BoxInviter     = (*pair.Inviter)(nil)
+	_ SessionService = (*account.Authenticator)(nil)
+	_ StatusReporter = (*status.Monitor)(nil)
 )
 
 // Config is what the pages stand on. All but the last group is needed.
 type Config struct {
-	Box      ident.BoxID
-	Circle   Circle
-	Desk     Desk
-	Sessions Sessions
-	Status   Reports
-	Spaces   Spaces
-	Trash    trash.Trash
-	Tongues  *langpref.Tongues // nil: those of Spaces
-	Claim    Claim
-	Returns  recoveryui.Returns
-	Care     Care
+	Box           ident.BoxID
+	Circle        CircleService
+	Inviter       BoxInviter
+	Sessions      SessionService
+	Status        StatusReporter
+	Spaces        SpaceOpener
+	Trash         trash.Purger
+	LanguagePrefs *langpref.Store // nil: those of Spaces
+	ClaimGuard    ClaimGuard
+	Rejoins       recoveryui.RejoinManager
+	Maintenance   MaintenanceConfig
 
-	// Partings is how the circle becomes two; nil: there are no pages for that.
-	Partings *circlesplit.Partings
-	// Proof guards what needs the code always: to receive a gift, and a new password; nil: nobody may.
-	Proof Claim
-	// Torch gives boxes other keepers; nil: there are no pages for that.
-	Torch *handover.Torch
-	// OnlyShows says why the box does nothing but show its files; nil: it does all.
-	OnlyShows func() degraded.Reason
-	// Start is what the card asks for; nil: there is no card.
-	Start Start
+	// CircleSplits is how the circle becomes two; nil: there are no pages for that.
+	CircleSplits *circlesplit.Manager
+	// CodeGuard guards what needs the code always: to receive a gift, and a new password; nil: nobody may.
+	CodeGuard ClaimGuard
+	// Handover gives boxes other keepers; nil: there are no pages for that.
+	Handover *handover.Manager
+	// ReadOnlyReason says why the box does nothing but show its files; nil: it does all.
+	ReadOnlyReason func() degraded.Reason
+	// FirstBoot is what the card asks for; nil: there is no card.
+	FirstBoot FirstBootSetup
 
-	// Names are the host names of this box, such as "mill-lane.local", the best one
+	// HostNames are the host names of this box, such as "mill-lane.local", the best one
 	// first; redhen.local, localhost and all IP addresses are names of every box.
-	Names func() []string
-	// Image says with an invite which redhen the new box is to have; nil, or empty: any.
-	Image func(*i18n.Words) string
-	// Copies notes that a notice was read, and has lost spaces begin anew; nil: neither happens here.
-	Copies evictionui.Node
-	// Found are the disks that a fresh box may go on with; nil: there can be none.
-	Found FoundDisks
+	HostNames func() []string
+	// RequiredImageText says with an invite which redhen the new box is to have; nil, or empty: any.
+	RequiredImageText func(*i18n.Translator) string
+	// Evictions notes that a notice was read, and has lost spaces begin anew; nil: neither happens here.
+	Evictions evictionui.RaftNode
+	// DiskAdopter are the disks that a fresh box may go on with; nil: there can be none.
+	DiskAdopter DiskAdopter
 	// Wifi is the radio of the box; nil: somebody else looks after it.
-	Wifi wifiui.Air
-	// Marriage makes one circle of two; nil: there are no pages for that.
-	Marriage mergeui.Registry
-	// Naming is the public name of the circle; nil: it cannot have one here.
-	Naming api.Naming
-	// FreeName gets a free one; nil: only somebody with a token can.
-	FreeName domainui.Free
-	// Alarm tells people of trouble; nil: there is no page for that.
-	Alarm *alert.Alarm
+	Wifi wifiui.WifiController
+	// CircleMerge makes one circle of two; nil: there are no pages for that.
+	CircleMerge mergeui.MergeCoordinator
+	// PublicDomain is the public name of the circle; nil: it cannot have one here.
+	PublicDomain api.DomainManager
+	// FreeDomain gets a free one; nil: only somebody with a token can.
+	FreeDomain domainui.FreeDomainRegistrar
+	// Alerts tells people of trouble; nil: there is no page for that.
+	Alerts *alert.Notifier
 	// Organizer has the calendars and contacts, which apps read too; nil: one of the pages' own.
 	Organizer *organizer.Organizer
 	// Photos has the order and the prints of photos; nil: a Library of the pages' own, in memory.
@@ -269,40 +269,40 @@ type Config struct {
 	Albums *album.Albums
 	// Sites is for websites; without Sites in it there are no pages for them.
 	Sites sitesui.Config
-	// Previews and Uploads are those of the whole box, so that their bounds hold for it; nil: the pages' own.
-	Previews *thumbnail.Maker
-	Uploads  *upload.Uploads
-	// Bring is for bringing photos in; without a Porter there are no pages for that.
-	Bring importui.Config
-	// Gate stands before the sites, and knows their addresses; nil: they have none.
-	Gate *access.Gate
-	// Outside is for links.
-	Outside Outside
-	// Near are the other boxes of the circle on the network of this house.
-	Near func() []ident.BoxID
-	// Fresh are the addresses of boxes on the network of this house that belong to nobody
+	// Thumbnails and Uploads are those of the whole box, so that their bounds hold for it; nil: the pages' own.
+	Thumbnails *thumbnail.Generator
+	Uploads    *upload.Manager
+	// PhotoImport is for bringing photos in; without a Porter there are no pages for that.
+	PhotoImport importui.Config
+	// SiteAccess stands before the sites, and knows their addresses; nil: they have none.
+	SiteAccess *access.Gate
+	// ShareLinks is for links.
+	ShareLinks ShareLinkConfig
+	// NearbyBoxes are the other boxes of the circle on the network of this house.
+	NearbyBoxes func() []ident.BoxID
+	// UnclaimedBoxes are the addresses of boxes on the network of this house that belong to nobody
 	// yet; it takes a second at most. nil: none are looked for.
-	Fresh  func(context.Context) []netip.Addr
-	Logger *slog.Logger     // nil: none
-	Now    func() time.Time // nil: time.Now; its location is that of the times on the pages
-	Ran    func() time.Time // with a monotonic reading, by which things in memory end; nil: Now
+	UnclaimedBoxes func(context.Context) []netip.Addr
+	Logger         *slog.Logger     // nil: none
+	Now            func() time.Time // nil: time.Now; its location is that of the times on the pages
+	MonotonicNow   func() time.Time // with a monotonic reading, by which things in memory end; nil: Now
 }
 
 func (c *Config) validate() error {
-	if c.Box == "" || c.Circle == nil || c.Desk == nil || c.Sessions == nil || c.Status == nil || c.Spaces == nil || c.Claim == nil || c.Returns == nil || c.Care.Drills == nil || c.Care.Scrubber == nil || c.Care.Strangers == nil || c.Care.Anew == nil {
+	if c.Box == "" || c.Circle == nil || c.Inviter == nil || c.Sessions == nil || c.Status == nil || c.Spaces == nil || c.ClaimGuard == nil || c.Rejoins == nil || c.Maintenance.Drills == nil || c.Maintenance.Scrubber == nil || c.Maintenance.PublicDHT == nil || c.Maintenance.FactoryReset == nil {
 		return errors.New("web: incomplete config")
 	}
-	if c.Names == nil {
-		c.Names = func() []string { return nil }
+	if c.HostNames == nil {
+		c.HostNames = func() []string { return nil }
 	}
-	if c.Image == nil {
-		c.Image = func(*i18n.Words) string { return "" }
+	if c.RequiredImageText == nil {
+		c.RequiredImageText = func(*i18n.Translator) string { return "" }
 	}
-	if c.Near == nil {
-		c.Near = func() []ident.BoxID { return nil }
+	if c.NearbyBoxes == nil {
+		c.NearbyBoxes = func() []ident.BoxID { return nil }
 	}
-	if c.Fresh == nil {
-		c.Fresh = func(context.Context) []netip.Addr { return nil }
+	if c.UnclaimedBoxes == nil {
+		c.UnclaimedBoxes = func(context.Context) []netip.Addr { return nil }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -310,8 +310,8 @@ func (c *Config) validate() error {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.Ran == nil {
-		c.Ran = c.Now
+	if c.MonotonicNow == nil {
+		c.MonotonicNow = c.Now
 	}
 	if c.Organizer == nil {
 		c.Organizer = organizer.New()
@@ -319,35 +319,35 @@ func (c *Config) validate() error {
 	if c.Photos == nil {
 		c.Photos = photos.New(photos.Config{Now: c.Now})
 	}
-	if c.Tongues == nil {
-		c.Tongues = langpref.New(c.Spaces, c.Ran)
+	if c.LanguagePrefs == nil {
+		c.LanguagePrefs = langpref.New(c.Spaces, c.MonotonicNow)
 	}
 	return nil
 }
 
 // Server serves the pages. It is safe for concurrent use.
 type Server struct {
-	cfg      Config
-	site     *page.Site
-	mux      *http.ServeMux
-	patterns []string // of all routes
-	join     *joining
-	photo    chan struct{}
+	cfg           Config
+	renderer      *page.Renderer
+	mux           *http.ServeMux
+	routePatterns []string // of all routes
+	joinTracker   *joinTracker
+	qrDecodeSlot  chan struct{}
 
-	files   *filesui.Pages
-	gallery *photosui.Pages
-	albums  *albumsui.Pages // may be nil
-	sites   *sitesui.Pages  // may be nil
-	going   *evictionui.Pages
-	connect *connectui.Pages
-	parting *splitui.Pages    // nil without Partings
-	keepers *handoverui.Pages // nil without a Torch
-	shorts  *shorts
-	guesses *guesses
+	filePages     *filesui.Pages
+	photoPages    *photosui.Pages
+	albumPages    *albumsui.Pages // may be nil
+	sitePages     *sitesui.Pages  // may be nil
+	evictionPages *evictionui.Pages
+	connectPages  *connectui.Pages
+	splitPages    *splitui.Pages    // nil without Partings
+	handoverPages *handoverui.Pages // nil without a Torch
+	shortLinks    *shortLinkStore
+	failedLogins  *failedLoginTracker
 
-	arrivals  *arrivals
-	newFiles  *recent.Reader[recent.Files]
-	newPhotos *recent.Reader[photosui.Glance]
+	pendingLogins *pendingLoginStore
+	recentFiles   *recent.Cache[recent.Files]
+	recentPhotos  *recent.Cache[photosui.PhotoSummary]
 }
 
 var _ http.Handler = (*Server)(nil)
@@ -357,28 +357,28 @@ func New(cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, mux: http.NewServeMux(), join: newJoining(), photo: make(chan struct{}, 1), shorts: newShorts(cfg.Ran), guesses: newGuesses(cfg.Now), arrivals: newArrivals(cfg.Ran)}
-	s.files = filesui.New(filesui.Config{Spaces: cfg.Spaces, People: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Albums: cfg.Albums, Sites: cfg.Sites.Sites, Ran: cfg.Ran, Previews: cfg.Previews, Uploads: cfg.Uploads})
-	s.gallery = &photosui.Pages{Library: cfg.Photos, Spaces: cfg.Spaces, Files: s.files}
+	s := &Server{cfg: cfg, mux: http.NewServeMux(), joinTracker: newJoinTracker(), qrDecodeSlot: make(chan struct{}, 1), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
+	s.filePages = filesui.New(filesui.Config{Spaces: cfg.Spaces, Accounts: cfg.Circle, Status: cfg.Status, Trash: cfg.Trash, Albums: cfg.Albums, Sites: cfg.Sites.Sites, MonotonicNow: cfg.MonotonicNow, Thumbnails: cfg.Thumbnails, Uploads: cfg.Uploads})
+	s.photoPages = &photosui.Pages{Library: cfg.Photos, Spaces: cfg.Spaces, Files: s.filePages}
 	if cfg.Albums != nil {
-		s.gallery.Albums, s.gallery.Talk = cfg.Albums, album.NewTalk(*cfg.Albums, cfg.Ran)
-		s.albums = albumsui.New(s.gallery, cfg.Ran)
+		s.photoPages.Albums, s.photoPages.Reactions = cfg.Albums, album.NewReactionStore(*cfg.Albums, cfg.MonotonicNow)
+		s.albumPages = albumsui.New(s.photoPages, cfg.MonotonicNow)
 	}
-	s.going = &evictionui.Pages{Node: cfg.Copies, Status: cfg.Status, Files: s.files}
-	s.connect = &connectui.Pages{
-		Devices: cfg.Circle, People: cfg.Circle, Knocks: cfg.Sessions, Status: cfg.Status,
-		World: s.worldName, Near: func(q *page.Request) string { return (&request{s, q}).near() },
+	s.evictionPages = &evictionui.Pages{Node: cfg.Evictions, Status: cfg.Status, Files: s.filePages}
+	s.connectPages = &connectui.Pages{
+		AppPasswords: cfg.Circle, Accounts: cfg.Circle, LoginFlows: cfg.Sessions, Status: cfg.Status,
+		PublicDomain: s.workingPublicDomain, LANBaseURL: func(q *page.Request) string { return (&request{s, q}).localBaseURL() },
 	}
-	s.newFiles, s.newPhotos = recent.NewFiles(cfg.Ran), recent.New[photosui.Glance](cfg.Ran, 0, 4) // the library knows when it has to read
+	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // the library knows when it has to read
 	var err error
-	s.site, err = page.New(page.Config{
-		Box: cfg.Box, Circle: cfg.Circle, Names: cfg.Names, Session: s.session, Domain: s.domain, Logger: cfg.Logger, Now: cfg.Now, Ran: cfg.Ran, Languages: i18n.All(),
-		OnlyShows: cfg.OnlyShows,
+	s.renderer, err = page.New(page.Config{
+		BoxID: cfg.Box, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.publicDomain, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
+		DegradedReason: cfg.ReadOnlyReason,
 	}, allTemplates()...)
 	if err != nil {
 		return nil, err
 	}
-	s.routes()
+	s.registerRoutes()
 	return s, nil
 }
 
@@ -388,161 +388,161 @@ func allTemplates() []fs.FS {
 
 // Run works off what takes longer than a request, until ctx ends; it returns nil.
 func (s *Server) Run(ctx context.Context) error {
-	defer s.files.Close()
-	var errands sync.WaitGroup
-	defer errands.Wait()
-	errands.Go(func() { s.site.Run(ctx) })
+	defer s.filePages.Close()
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { s.renderer.RunJobs(ctx) })
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case a := <-s.join.start:
+		case a := <-s.joinTracker.startRequests:
 			s.runJoin(ctx, a)
 		}
 	}
 }
 
-func (s *Server) routes() {
-	s.open("GET /wifi", air((*wifiui.Pages).Show))
-	s.open("POST /wifi", air((*wifiui.Pages).Change))
-	s.open("GET /manifest.webmanifest", func(q *request) error { return q.Manifest() })
-	s.mux.Handle("GET /static/{hash}/{name}", http.HandlerFunc(s.site.Static))
+func (s *Server) registerRoutes() {
+	s.routePublic("GET /wifi", wifiHandler((*wifiui.Pages).HandlePage))
+	s.routePublic("POST /wifi", wifiHandler((*wifiui.Pages).HandleChange))
+	s.routePublic("GET /manifest.webmanifest", func(q *request) error { return q.ServeWebAppManifest() })
+	s.mux.Handle("GET /static/{hash}/{name}", http.HandlerFunc(s.renderer.ServeStatic))
 
 	// A fresh box, a gift, and a forgotten password.
-	s.open("GET /live/start", (*request).liveStart)
-	s.open("GET /receive", (*request).receivePage)
-	s.open("POST /receive", (*request).receive)
-	s.open("GET /reset", (*request).presencePage)
-	s.open("POST /reset", (*request).presence)
-	s.open("GET /claim", (*request).claimPage)
-	s.open("POST /claim", (*request).claim)
-	s.open("GET /found", (*request).foundPage)
-	s.open("POST /found", (*request).goOn)
-	s.open("GET /p", (*request).joinPage)
-	s.open("POST /p/photo", (*request).joinPhoto)
-	s.open("POST /p/look", (*request).peek)
-	s.open("POST /join", (*request).startJoin)
-	s.open("POST /join/stop", (*request).stopJoin)
-	s.open("GET /joining", (*request).joiningPage)
-	s.open("GET /live/joining", (*request).liveJoining)
+	s.routePublic("GET /live/start", (*request).handleLiveSetup)
+	s.routePublic("GET /receive", (*request).handleReceiveGiftPage)
+	s.routePublic("POST /receive", (*request).handleReceiveGift)
+	s.routePublic("GET /reset", (*request).handleKeeperResetPage)
+	s.routePublic("POST /reset", (*request).handleKeeperReset)
+	s.routePublic("GET /claim", (*request).handleClaimPage)
+	s.routePublic("POST /claim", (*request).handleClaim)
+	s.routePublic("GET /found", (*request).handleAdoptDiskPage)
+	s.routePublic("POST /found", (*request).handleAdoptDisk)
+	s.routePublic("GET /p", (*request).handleJoinPage)
+	s.routePublic("POST /p/photo", (*request).handleTicketPhoto)
+	s.routePublic("POST /p/look", (*request).handleInvitePreview)
+	s.routePublic("POST /join", (*request).handleStartJoin)
+	s.routePublic("POST /join/stop", (*request).handleCancelJoin)
+	s.routePublic("GET /joining", (*request).handleJoinProgressPage)
+	s.routePublic("GET /live/joining", (*request).handleLiveJoinProgress)
 
-	s.open("GET /arrive/{code}", (*request).arrivePage)
-	s.open("POST /arrive/{code}", (*request).arriveByCode)
-	s.open("GET /login", (*request).loginPage)
-	s.open("POST /login", (*request).login)
-	s.open("POST /logout", (*request).logout)
-	s.open("GET /welcome/{code}", (*request).welcomePage)
-	s.open("POST /welcome/{code}", deciding((*request).welcome))
-	s.open("GET /enter/{code}", (*request).enterPage)
-	s.open("POST /enter/{code}", (*request).enterByCode)
-	s.open("GET /c/{short}", (*request).shortly)
-	s.open("GET /forgot", (*request).forgotPage)
-	s.open("GET /reset/{code}", (*request).resetPage)
-	s.open("POST /reset/{code}", deciding((*request).reset))
+	s.routePublic("GET /arrive/{code}", (*request).handleAutoLoginPage)
+	s.routePublic("POST /arrive/{code}", (*request).handleAutoLogin)
+	s.routePublic("GET /login", (*request).handleLoginPage)
+	s.routePublic("POST /login", (*request).handleLogin)
+	s.routePublic("POST /logout", (*request).handleLogout)
+	s.routePublic("GET /welcome/{code}", (*request).handleAcceptInvitationPage)
+	s.routePublic("POST /welcome/{code}", withCommitTimeout((*request).handleAcceptInvitation))
+	s.routePublic("GET /enter/{code}", (*request).handleCodeLoginPage)
+	s.routePublic("POST /enter/{code}", (*request).handleCodeLogin)
+	s.routePublic("GET /c/{short}", (*request).handleShortLink)
+	s.routePublic("GET /forgot", (*request).handleForgotPasswordPage)
+	s.routePublic("GET /reset/{code}", (*request).handleResetPasswordPage)
+	s.routePublic("POST /reset/{code}", withCommitTimeout((*request).handleResetPassword))
 
-	s.open("GET /{$}", (*request).front)
-	s.member("GET /live/home", (*request).liveHome)
-	s.member("GET /live/home/things", (*request).liveThings)
-	s.mount(s.files.Routes())
-	s.mount(s.gallery.Routes())
-	if s.albums != nil {
-		s.mount(s.albums.Routes())
+	s.routePublic("GET /{$}", (*request).handleRoot)
+	s.routeAuthenticated("GET /live/home", (*request).handleLiveHomeStatus)
+	s.routeAuthenticated("GET /live/home/things", (*request).handleLiveHomeContent)
+	s.mountAuthenticated(s.filePages.Routes())
+	s.mountAuthenticated(s.photoPages.Routes())
+	if s.albumPages != nil {
+		s.mountAuthenticated(s.albumPages.Routes())
 	}
-	s.mount((&calendarui.Pages{Spaces: s.cfg.Spaces, Organizer: s.cfg.Organizer}).Routes())
+	s.mountAuthenticated((&calendarui.Pages{Spaces: s.cfg.Spaces, Organizer: s.cfg.Organizer}).Routes())
 
-	s.member("GET /circle", (*request).circlePage)
-	s.member("GET /live/circle", (*request).liveCircle)
-	s.member("GET /circle/help", (*request).helpPage)
-	s.member("POST /circle/help", (*request).help)
-	s.member("GET /circle/help/{id}", (*request).helpLinkPage)
-	s.member("GET /circle/end", (*request).endPage)
-	s.member("POST /circle/end", (*request).end)
-	s.member("POST /circle/uninvite", deciding((*request).uninvite))
-	s.member("GET /invite/box", (*request).inviteBoxPage)
-	s.member("POST /invite/box", (*request).inviteBox)
-	s.member("GET /invite/box/{id}", (*request).ticketPage)
-	s.member("POST /invite/box/answer", deciding((*request).answerBox))
-	s.member("POST /invite/box/revoke", (*request).revokeTicket)
-	s.member("GET /live/waiting", (*request).liveWaiting)
-	s.member("GET /invite/person", (*request).invitePersonPage)
-	s.member("POST /invite/person", deciding((*request).invitePerson))
-	s.member("GET /invite/person/{id}", (*request).invitationPage)
+	s.routeAuthenticated("GET /circle", (*request).handleCirclePage)
+	s.routeAuthenticated("GET /live/circle", (*request).handleLiveCircle)
+	s.routeAuthenticated("GET /circle/help", (*request).handleIssueResetLinkPage)
+	s.routeAuthenticated("POST /circle/help", (*request).handleIssueResetLink)
+	s.routeAuthenticated("GET /circle/help/{id}", (*request).handleResetLinkPage)
+	s.routeAuthenticated("GET /circle/end", (*request).handleRemoveAccountPage)
+	s.routeAuthenticated("POST /circle/end", (*request).handleRemoveAccount)
+	s.routeAuthenticated("POST /circle/uninvite", withCommitTimeout((*request).handleRevokeInvitation))
+	s.routeAuthenticated("GET /invite/box", (*request).handleInviteBoxPage)
+	s.routeAuthenticated("POST /invite/box", (*request).handleInviteBox)
+	s.routeAuthenticated("GET /invite/box/{id}", (*request).handleTicketPage)
+	s.routeAuthenticated("POST /invite/box/answer", withCommitTimeout((*request).handleJoinDecision))
+	s.routeAuthenticated("POST /invite/box/revoke", (*request).handleRevokeTicket)
+	s.routeAuthenticated("GET /live/waiting", (*request).handleLiveJoinRequests)
+	s.routeAuthenticated("GET /invite/person", (*request).handleInviteUserPage)
+	s.routeAuthenticated("POST /invite/person", withCommitTimeout((*request).handleInviteUser))
+	s.routeAuthenticated("GET /invite/person/{id}", (*request).handleInvitationPage)
 
-	s.member("GET /me", (*request).mePage)
-	s.member("GET /me/card", (*request).cardPage)
-	s.member("POST /me/card", (*request).answerOffer)
-	s.member("POST /me/password", deciding((*request).changePassword))
-	s.mount(s.connect.Routes())
-	s.member("POST /me/elsewhere", deciding((*request).logOutElsewhere))
-	s.member("POST /me/another", (*request).another)
-	s.member("GET /me/another/{id}", (*request).anotherPage)
-	s.open("POST /language", (*request).speakHere)
-	s.member("POST /me/language", deciding((*request).speak))
-	s.member("POST /me/copies", deciding((*request).setCopies))
-	s.member("GET /box", (*request).boxPage)
-	s.member("POST /box", deciding((*request).wishes))
-	s.member("POST /box/names", deciding((*request).rename))
-	s.mount((&recoveryui.Pages{Losses: s.cfg.Circle, Returns: s.cfg.Returns, Status: s.cfg.Status}).Routes())
-	s.mountKeepers()
-	s.mount((&giftui.Pages{Giver: s.cfg.Circle, Desk: s.cfg.Desk, Bakery: s.cfg.Care.Bakery, Image: s.cfg.Image}).Routes())
-	s.mountLinks()
+	s.routeAuthenticated("GET /me", (*request).handleAccountPage)
+	s.routeAuthenticated("GET /me/card", (*request).handleEmergencyCardPage)
+	s.routeAuthenticated("POST /me/card", (*request).handleCardOfferAnswer)
+	s.routeAuthenticated("POST /me/password", withCommitTimeout((*request).handleChangePassword))
+	s.mountAuthenticated(s.connectPages.Routes())
+	s.routeAuthenticated("POST /me/elsewhere", withCommitTimeout((*request).handleLogoutElsewhere))
+	s.routeAuthenticated("POST /me/another", (*request).handleIssueDeviceCode)
+	s.routeAuthenticated("GET /me/another/{id}", (*request).handleDeviceCodePage)
+	s.routePublic("POST /language", (*request).handleSetBrowserLanguage)
+	s.routeAuthenticated("POST /me/language", withCommitTimeout((*request).handleSetUserLanguage))
+	s.routeAuthenticated("POST /me/copies", withCommitTimeout((*request).handleSetCopies))
+	s.routeAuthenticated("GET /box", (*request).handleBoxSettingsPage)
+	s.routeAuthenticated("POST /box", withCommitTimeout((*request).handleSaveBoxSettings))
+	s.routeAuthenticated("POST /box/names", withCommitTimeout((*request).handleRename))
+	s.mountAuthenticated((&recoveryui.Pages{Losses: s.cfg.Circle, Rejoin: s.cfg.Rejoins, Status: s.cfg.Status}).Routes())
+	s.mountHandover()
+	s.mountAuthenticated((&giftui.Pages{Preparer: s.cfg.Circle, Tickets: s.cfg.Inviter, Flasher: s.cfg.Maintenance.CardWriter, DescribeImage: s.cfg.RequiredImageText}).Routes())
+	s.mountShareLinks()
 	s.mountSites()
-	if s.cfg.Gate != nil {
-		visit := func(q *request) error { return siteloginui.Visit(s.cfg.Gate, q.Request) }
-		s.open("GET "+access.VisitPath, visit)
-		s.open("POST "+access.VisitPath, visit)
+	if s.cfg.SiteAccess != nil {
+		visit := func(q *request) error { return siteloginui.HandleSiteLogin(s.cfg.SiteAccess, q.Request) }
+		s.routePublic("GET "+access.SiteLoginPath, visit)
+		s.routePublic("POST "+access.SiteLoginPath, visit)
 	}
-	if s.cfg.Bring.Porter != nil {
-		s.mount((&importui.Pages{Config: s.cfg.Bring, Spaces: s.cfg.Spaces, People: s.cfg.Circle, Status: s.cfg.Status}).Routes())
+	if s.cfg.PhotoImport.Jobs != nil {
+		s.mountAuthenticated((&importui.Pages{Config: s.cfg.PhotoImport, Spaces: s.cfg.Spaces, Users: s.cfg.Circle, Status: s.cfg.Status}).Routes())
 	}
-	if s.cfg.Alarm != nil {
-		s.mount((&alertui.Pages{Alarm: s.cfg.Alarm, People: s.cfg.Circle}).Routes())
+	if s.cfg.Alerts != nil {
+		s.mountAuthenticated((&alertui.Pages{Alerts: s.cfg.Alerts, Accounts: s.cfg.Circle}).Routes())
 	}
-	if s.cfg.Marriage != nil {
-		s.mount((&mergeui.Pages{Registry: s.cfg.Marriage}).Routes())
+	if s.cfg.CircleMerge != nil {
+		s.mountAuthenticated((&mergeui.Pages{Coordinator: s.cfg.CircleMerge}).Routes())
 	}
-	if s.cfg.Copies != nil {
-		s.mount(s.going.Routes())
+	if s.cfg.Evictions != nil {
+		s.mountAuthenticated(s.evictionPages.Routes())
 	}
-	if s.cfg.Naming != nil {
-		s.mount((&domainui.Pages{Naming: s.cfg.Naming, Free: s.cfg.FreeName, Keepers: s.cfg.Circle}).Routes())
+	if s.cfg.PublicDomain != nil {
+		s.mountAuthenticated((&domainui.Pages{DomainManager: s.cfg.PublicDomain, Registrar: s.cfg.FreeDomain, KeeperKeys: s.cfg.Circle}).Routes())
 	}
-	s.mount((&quotaui.Pages{Circle: s.cfg.Circle, Status: s.cfg.Status}).Routes())
+	s.mountAuthenticated((&quotaui.Pages{Circle: s.cfg.Circle, Status: s.cfg.Status}).Routes())
 	c := &maintenanceui.Pages{
-		Drills: s.cfg.Care.Drills, Scrubber: s.cfg.Care.Scrubber, Leaving: s.cfg.Circle, Updates: s.cfg.Care.Updates, Disks: s.cfg.Care.Disks,
-		Strangers: s.cfg.Care.Strangers, Near: s.cfg.Status, Wishes: s.cfg.Circle, Status: s.cfg.Status, Consents: s.consents,
-		Anew: s.cfg.Care.Anew, Restored: s.cfg.Care.Restored, Claim: s.cfg.Claim, Sessions: s.cfg.Sessions,
+		Drills: s.cfg.Maintenance.Drills, Scrubber: s.cfg.Maintenance.Scrubber, Retirer: s.cfg.Circle, Updater: s.cfg.Maintenance.Updates, Disks: s.cfg.Maintenance.Disks,
+		ExternalPeers: s.cfg.Maintenance.PublicDHT, NearbyBoxes: s.cfg.Status, BoxSettings: s.cfg.Circle, Status: s.cfg.Status, ConsentsToDrills: s.participatesInDrills,
+		Resetter: s.cfg.Maintenance.FactoryReset, RecordRestore: s.cfg.Maintenance.RecordRestore, ClaimGuard: s.cfg.ClaimGuard, Authenticator: s.cfg.Sessions,
 	}
-	s.mount(c.Routes())
-	if s.cfg.Partings != nil {
-		s.parting = &splitui.Pages{Partings: s.cfg.Partings, Passwords: s.cfg.Sessions, Anew: c.Erase}
-		s.mount(s.parting.Routes())
+	s.mountAuthenticated(c.Routes())
+	if s.cfg.CircleSplits != nil {
+		s.splitPages = &splitui.Pages{Splits: s.cfg.CircleSplits, Authenticator: s.cfg.Sessions, FactoryReset: c.FactoryReset}
+		s.mountAuthenticated(s.splitPages.Routes())
 	}
-	for pattern, fn := range c.Open() {
-		s.open(pattern, func(q *request) error { return fn(q.Request) })
+	for pattern, fn := range c.PublicRoutes() {
+		s.routePublic(pattern, func(q *request) error { return fn(q.Request) })
 	}
-	s.open("/", (*request).nothingHere)
+	s.routePublic("/", (*request).renderNotFound)
 }
 
-// mount serves the pages of another package to people who are logged in.
-func (s *Server) mount(routes map[string]page.Handler) {
+// mountAuthenticated serves the pages of another package to people who are logged in.
+func (s *Server) mountAuthenticated(routes map[string]page.Handler) {
 	for pattern, fn := range routes {
-		s.members(pattern, fn)
+		s.routeAuthenticatedPage(pattern, fn)
 	}
 }
 
-// consents reports whether this box takes part in fire drills.
-func (s *Server) consents() bool {
-	wishes, err := s.cfg.Circle.BoxWishes()
-	return err == nil && !wishes.NoDrills
+// participatesInDrills reports whether this box takes part in fire drills.
+func (s *Server) participatesInDrills() bool {
+	settings, err := s.cfg.Circle.BoxSettings()
+	return err == nil && !settings.NoDrills
 }
 
-// air serves a page about the radio, where there is one to look after.
-func air(fn func(*wifiui.Pages, *page.Request) error) handler {
+// wifiHandler serves a page about the radio, where there is one to look after.
+func wifiHandler(fn func(*wifiui.Pages, *page.Request) error) pageHandler {
 	return func(q *request) error {
 		if q.cfg.Wifi == nil {
-			return q.nothingHere()
+			return q.renderNotFound()
 		}
-		return fn(&wifiui.Pages{Air: q.cfg.Wifi, Claim: q.cfg.Claim}, q.Request)
+		return fn(&wifiui.Pages{Wifi: q.cfg.Wifi, ClaimGuard: q.cfg.ClaimGuard}, q.Request)
 	}
 }

@@ -8,41 +8,41 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Circle is what an Alarm has to know of its circle.
-type Circle struct {
+// CircleInfo is what an Alarm has to know of its circle.
+type CircleInfo struct {
 	Name, House string // the house is that of this box
-	People      []Person
-	// Old are the boxes of the first release, which tell nobody.
-	Old []ident.BoxID
-	// Changes counts those of the roster; ShutOut is the last by which a box was called stolen or has parted.
-	Changes, ShutOut uint64
+	Users       []User
+	// OutdatedBoxes are the boxes of the first release, which tell nobody.
+	OutdatedBoxes []ident.BoxID
+	// RosterRevision counts those of the roster; LastExclusionRevision is the last by which a box was called stolen or has parted.
+	RosterRevision, LastExclusionRevision uint64
 }
 
-// Person is somebody of the circle.
-type Person struct {
+// User is somebody of the circle.
+type User struct {
 	ID    ident.AccountID
 	Login string
-	// Keeper: of any box. Here: of this one. Apps: they have connected one.
-	Keeper, Here, Apps bool
+	// IsKeeper: of any box. Here: of this one. Apps: they have connected one.
+	IsKeeper, IsLocalKeeper, HasApps bool
 }
 
-// ReadCircle returns the circle as a box knows it.
-func ReadCircle(v circlestate.View, box ident.BoxID) Circle {
+// ReadCircleInfo returns the circle as a box knows it.
+func ReadCircleInfo(v circlestate.View, box ident.BoxID) CircleInfo {
 	r := v.Roster()
 	if r == nil {
-		return Circle{}
+		return CircleInfo{}
 	}
 	self, _ := r.Box(box)
 	house, _ := r.House(self.House)
-	c := Circle{Name: r.Name(), House: house.Name, Changes: uint64(r.Len()), ShutOut: r.LastShutOut()}
+	c := CircleInfo{Name: r.Name(), House: house.Name, RosterRevision: uint64(r.Len()), LastExclusionRevision: r.LastLockoutRev()}
 	for _, acc := range v.Accounts() {
-		keeps := slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return b.Keeper == acc.ID })
-		if here := acc.ID == self.Keeper; !acc.Removed {
-			c.People = append(c.People, Person{acc.ID, acc.Name, keeps || here, here, len(acc.Devices) > 0})
+		keepsBox := slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return b.Keeper == acc.ID })
+		if keepsThisBox := acc.ID == self.Keeper; !acc.Removed {
+			c.Users = append(c.Users, User{acc.ID, acc.Name, keepsBox || keepsThisBox, keepsThisBox, len(acc.AppPasswords) > 0})
 		}
 	}
-	for _, b := range v.Behind(2) {
-		c.Old = append(c.Old, b.ID)
+	for _, b := range v.BoxesBelowLevel(2) {
+		c.OutdatedBoxes = append(c.OutdatedBoxes, b.ID)
 	}
 	return c
 }

@@ -17,103 +17,103 @@ import (
 	gomail "github.com/wneessen/go-mail"
 )
 
-// patience bounds one letter, from the first packet to the server's yes.
-const patience = 20 * time.Second
+// sendTimeout bounds one letter, from the first packet to the server's yes.
+const sendTimeout = 20 * time.Second
 
-// maxHeader bounds a name or a subject, in letters.
-const maxHeader = 150
+// maxHeaderLength bounds a name or a subject, in letters.
+const maxHeaderLength = 150
 
-// Letter is one message to one person.
-type Letter struct {
+// Message is one message to one person.
+type Message struct {
 	To string
-	// Sender and Subject are people's text: whatever they have, each stays one header.
-	Sender, Subject string
-	Text            string
+	// SenderName and Subject are people's text: whatever they have, each stays one header.
+	SenderName, Subject string
+	Text                string
 	// ID has letters and digits. Of two letters with one ID, most mailboxes show one.
 	ID string
 }
 
-// Trouble says why a letter was not taken. Its texts are stored, and never change.
-type Trouble string
+// FailureReason says why a letter was not taken. Its texts are stored, and never change.
+type FailureReason string
 
 // The troubles.
 const (
-	Unreached   Trouble = "unreached"
-	Untrusted   Trouble = "untrusted" // its certificate
-	Unlocked    Trouble = "unlocked"  // it offers no TLS
-	WrongLogin  Trouble = "login"
-	WrongSender Trouble = "sender"
-	WrongReader Trouble = "reader"
-	Refused     Trouble = "refused"
+	ErrServerUnreachable    FailureReason = "unreached"
+	ErrUntrustedCertificate FailureReason = "untrusted" // its certificate
+	ErrTLSUnavailable       FailureReason = "unlocked"  // it offers no TLS
+	ErrLoginRejected        FailureReason = "login"
+	ErrSenderRejected       FailureReason = "sender"
+	ErrRecipientRejected    FailureReason = "reader"
+	ErrMessageRefused       FailureReason = "refused"
 )
 
 // Error returns the trouble as it is stored.
-func (t Trouble) Error() string { return "mail: " + string(t) }
+func (t FailureReason) Error() string { return "mail: " + string(t) }
 
 // Send returns nil when the server has taken the letter; every error wraps a Trouble.
-func Send(ctx context.Context, s Server, l Letter) error {
-	ctx, end := context.WithTimeout(ctx, patience)
-	defer end()
-	msg, err := compose(s, l)
+func Send(ctx context.Context, s Server, message Message) error {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	msg, err := buildMessage(s, message)
 	if err != nil {
 		return err
 	}
-	line := &line{server: s, life: ctx}
-	client, err := gomail.NewClient(s.Host, line.options()...)
+	session := &smtpSession{server: s, ctx: ctx}
+	client, err := gomail.NewClient(s.Host, session.clientOptions()...)
 	if err != nil {
-		return fmt.Errorf("%w: %w", Unreached, err)
+		return fmt.Errorf("%w: %w", ErrServerUnreachable, err)
 	}
 	if err := client.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() {
-		return fmt.Errorf("%w: %w", line.blame(err), err)
+		return fmt.Errorf("%w: %w", session.classifyError(err), err)
 	}
 	return nil
 }
 
-func compose(s Server, l Letter) (*gomail.Msg, error) {
+func buildMessage(s Server, message Message) (*gomail.Msg, error) {
 	msg := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
-	from, err := parse(s.From)
+	from, err := parseUnquotedAddress(s.From)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", WrongSender, err)
+		return nil, fmt.Errorf("%w: %w", ErrSenderRejected, err)
 	}
-	to, err := parse(l.To)
+	to, err := parseUnquotedAddress(message.To)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", WrongReader, err)
+		return nil, fmt.Errorf("%w: %w", ErrRecipientRejected, err)
 	}
-	from.Name, to.Name = oneLine(l.Sender), ""
+	from.Name, to.Name = sanitizeHeader(message.SenderName), ""
 	msg.FromMailAddress(from)
 	msg.ToMailAddress(to)
-	msg.Subject(oneLine(l.Subject))
-	msg.SetMessageIDWithValue(l.ID + "@" + domainOf(from.Address))
+	msg.Subject(sanitizeHeader(message.Subject))
+	msg.SetMessageIDWithValue(message.ID + "@" + domainOf(from.Address))
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: no answer that somebody is on holiday
-	msg.SetBodyString(gomail.TypeTextPlain, l.Text)
+	msg.SetBodyString(gomail.TypeTextPlain, message.Text)
 	return msg, nil
 }
 
-// oneLine makes of any text what can stand in a header, and be read there as it is.
-func oneLine(text string) string {
+// sanitizeHeader makes of any text what can stand in a header, and be read there as it is.
+func sanitizeHeader(text string) string {
 	text = strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, ""), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
-	if letters := []rune(text); len(letters) > maxHeader {
-		text = string(letters[:maxHeader-1]) + "…"
+	if runes := []rune(text); len(runes) > maxHeaderLength {
+		text = string(runes[:maxHeaderLength-1]) + "…"
 	}
 	return strings.ReplaceAll(text, "=?", "= ?") // else the reader's program takes it for an encoding (RFC 2047)
 }
 
-// line is the connection for one letter.
-type line struct {
-	server Server
-	life   context.Context // the connection ends with it
-	locked bool            // TLS has begun, with a good certificate
+// smtpSession is the connection for one letter.
+type smtpSession struct {
+	server         Server
+	ctx            context.Context // the connection ends with it
+	tlsEstablished bool            // TLS has begun, with a good certificate
 }
 
-func (l *line) options() []gomail.Option {
+func (l *smtpSession) clientOptions() []gomail.Option {
 	s := l.server
 	policy := gomail.TLSMandatory
-	if s.Direct {
+	if s.ImplicitTLS {
 		policy = gomail.NoTLS // dial has it
 	}
 	options := []gomail.Option{
-		gomail.WithPort(s.Port), gomail.WithTLSPolicy(policy), gomail.WithTLSConfig(l.tls()), gomail.WithDialContextFunc(l.dial),
-		gomail.WithHELO(domainOf(s.From)), gomail.WithTimeout(patience),
+		gomail.WithPort(s.Port), gomail.WithTLSPolicy(policy), gomail.WithTLSConfig(l.tlsConfig()), gomail.WithDialContextFunc(l.dial),
+		gomail.WithHELO(domainOf(s.From)), gomail.WithTimeout(sendTimeout),
 	}
 	if s.Password == "" {
 		return options
@@ -122,49 +122,49 @@ func (l *line) options() []gomail.Option {
 		gomail.WithOpportunisticSMTPAuth(gomail.SMTPAuthPlain, gomail.SMTPAuthLogin))
 }
 
-func (l *line) tls() *tls.Config {
+func (l *smtpSession) tlsConfig() *tls.Config {
 	cfg := &tls.Config{ServerName: l.server.Host, MinVersion: tls.VersionTLS12}
-	cfg.VerifyConnection = func(tls.ConnectionState) error { l.locked = true; return nil } // called after the usual checks
-	if l.server.Roots != "" {
+	cfg.VerifyConnection = func(tls.ConnectionState) error { l.tlsEstablished = true; return nil } // called after the usual checks
+	if l.server.RootCertsPEM != "" {
 		cfg.RootCAs = x509.NewCertPool()
-		cfg.RootCAs.AppendCertsFromPEM([]byte(l.server.Roots)) // without any, nobody is trusted
+		cfg.RootCAs.AppendCertsFromPEM([]byte(l.server.RootCertsPEM)) // without any, nobody is trusted
 	}
 	return cfg
 }
 
-func (l *line) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (l *smtpSession) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	context.AfterFunc(l.life, func() { c.Close() })
-	if l.server.Direct {
-		return tls.Client(c, l.tls()), nil
+	context.AfterFunc(l.ctx, func() { c.Close() })
+	if l.server.ImplicitTLS {
+		return tls.Client(c, l.tlsConfig()), nil
 	}
 	return c, nil
 }
 
-// blame finds the trouble by how far the letter came.
-func (l *line) blame(err error) Trouble {
-	_, certificate := errors.AsType[*tls.CertificateVerificationError](err)
-	answer, answered := errors.AsType[*textproto.Error](err)
-	sent, begun := errors.AsType[*gomail.SendError](err)
-	_, broken := errors.AsType[net.Error](err)
+// classifyError finds the trouble by how far the letter came.
+func (l *smtpSession) classifyError(err error) FailureReason {
+	_, isCertErr := errors.AsType[*tls.CertificateVerificationError](err)
+	reply, hasReply := errors.AsType[*textproto.Error](err)
+	sendErr, isSendErr := errors.AsType[*gomail.SendError](err)
+	_, isNetErr := errors.AsType[net.Error](err)
 	switch {
-	case certificate:
-		return Untrusted
-	case begun && sent.ErrorCode() == 530:
-		return WrongLogin
-	case begun && !sent.IsTemp() && sent.Reason == gomail.ErrSMTPMailFrom:
-		return WrongSender
-	case begun && !sent.IsTemp() && sent.Reason == gomail.ErrSMTPRcptTo:
-		return WrongReader
-	case begun, answered && (answer.Code < 500 || !l.locked):
-		return Refused
-	case l.locked && !broken:
-		return WrongLogin
+	case isCertErr:
+		return ErrUntrustedCertificate
+	case isSendErr && sendErr.ErrorCode() == 530:
+		return ErrLoginRejected
+	case isSendErr && !sendErr.IsTemp() && sendErr.Reason == gomail.ErrSMTPMailFrom:
+		return ErrSenderRejected
+	case isSendErr && !sendErr.IsTemp() && sendErr.Reason == gomail.ErrSMTPRcptTo:
+		return ErrRecipientRejected
+	case isSendErr, hasReply && (reply.Code < 500 || !l.tlsEstablished):
+		return ErrMessageRefused
+	case l.tlsEstablished && !isNetErr:
+		return ErrLoginRejected
 	case strings.Contains(err.Error(), "STARTTLS"): // the library has no value for it
-		return Unlocked
+		return ErrTLSUnavailable
 	}
-	return Unreached
+	return ErrServerUnreachable
 }

@@ -9,35 +9,35 @@ import (
 	"testing"
 )
 
-func TestServersAsPeopleTypeThem(t *testing.T) {
-	for typed, want := range map[string]string{
+func TestNewServer_ParsesUserInput(t *testing.T) {
+	for input, want := range map[string]string{
 		"smtp.example.org": "smtp.example.org:587", " SMTP.Example.org. ": "smtp.example.org:587", "smtp.example.org: 465": "smtp.example.org:465",
 		"smtps://smtp.example.org/": "smtp.example.org:465", "smtps://smtp.example.org:2465": "smtps://smtp.example.org:2465",
 		"smtp://mail.müller.example:25": "mail.xn--mller-kva.example:25", "192.0.2.7": "192.0.2.7:587",
 		"": "", "smtp.example.org:0": "", "smtp.example.org:70000": "", "hen@example.org": "", "a b": "", "https://example.org/mail": "", "a\r\nb": "",
 	} {
-		s, err := NewServer(typed, "hen@example.org", "", "corn", "")
-		if want == "" && !errors.Is(err, ErrServer) || want != "" && (err != nil || s.Where() != want || s.Login != "hen@example.org") {
-			t.Errorf("%q: got %q, %v; want %q", typed, s.Where(), err, want)
+		s, err := NewServer(input, "hen@example.org", "", "corn", "")
+		if want == "" && !errors.Is(err, ErrInvalidServerName) || want != "" && (err != nil || s.HostPort() != want || s.Login != "hen@example.org") {
+			t.Errorf("%q: got %q, %v; want %q", input, s.HostPort(), err, want)
 		}
-		if err == nil && s.Direct != strings.HasSuffix(want, "465") {
-			t.Errorf("%q: TLS from the start: %v", typed, s.Direct)
+		if err == nil && s.ImplicitTLS != strings.HasSuffix(want, "465") {
+			t.Errorf("%q: TLS from the start: %v", input, s.ImplicitTLS)
 		}
 	}
-	if _, err := NewServer("smtp.example.org", "hen@example.org", "", "", "a hen"); !errors.Is(err, ErrRoots) {
+	if _, err := NewServer("smtp.example.org", "hen@example.org", "", "", "a hen"); !errors.Is(err, ErrInvalidRootCerts) {
 		t.Errorf("no certificate: %v", err)
 	}
 }
 
-func TestAddressesAsPeopleTypeThem(t *testing.T) {
-	for typed, want := range map[string]string{
+func TestCleanAddress_ParsesUserInput(t *testing.T) {
+	for input, want := range map[string]string{
 		" Hen@Example.ORG ": "Hen@example.org", "mailto:hen+box@example.org": "hen+box@example.org", "The Hen <hen@example.org>": "hen@example.org",
 		"hen@müller.example": "hen@xn--mller-kva.example",
 		"hen":                "", "hen@": "", "a@example.org, b@example.org": "", "hen@example.org\r\nBcc: fox@example.org": "", `"a> b"@example.org`: "",
 		strings.Repeat("a", 250) + "@example.org": "",
 	} {
-		if got, err := Address(typed); got != want || (err != nil) != (want == "") {
-			t.Errorf("%q: got %q, %v; want %q", typed, got, err, want)
+		if got, err := CleanAddress(input); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: got %q, %v; want %q", input, got, err, want)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func FuzzNamesStayText(f *testing.F) {
 		f.Add(name, "hen@example.org")
 	}
 	f.Fuzz(func(t *testing.T, name, to string) {
-		msg, err := compose(Server{From: "box@example.org"}, Letter{To: to, Sender: name, Subject: "a " + name, Text: name, ID: "1"})
+		msg, err := buildMessage(Server{From: "box@example.org"}, Message{To: to, SenderName: name, Subject: "a " + name, Text: name, ID: "1"})
 		if err != nil {
 			return
 		}
@@ -56,23 +56,23 @@ func FuzzNamesStayText(f *testing.F) {
 		if _, err := msg.WriteTo(&raw); err != nil {
 			t.Fatal(err)
 		}
-		read, err := mail.ReadMessage(bytes.NewReader(raw.Bytes()))
+		parsed, err := mail.ReadMessage(bytes.NewReader(raw.Bytes()))
 		if err != nil {
 			t.Fatalf("%v\n%s", err, &raw)
 		}
-		for key, values := range read.Header {
+		for key, values := range parsed.Header {
 			if !strings.Contains(" From To Subject Date Message-Id Auto-Submitted Mime-Version Content-Type Content-Transfer-Encoding ", " "+key+" ") || len(values) != 1 {
 				t.Errorf("header %s: %q", key, values)
 			}
 		}
-		if from, err := read.Header.AddressList("From"); err != nil || len(from) != 1 || from[0].Address != "box@example.org" {
+		if from, err := parsed.Header.AddressList("From"); err != nil || len(from) != 1 || from[0].Address != "box@example.org" {
 			t.Errorf("from %v, %v", from, err)
 		}
-		if readers, err := read.Header.AddressList("To"); err != nil || len(readers) != 1 {
-			t.Errorf("to %v, %v", readers, err)
+		if recipients, err := parsed.Header.AddressList("To"); err != nil || len(recipients) != 1 {
+			t.Errorf("to %v, %v", recipients, err)
 		}
-		if got, err := new(mime.WordDecoder).DecodeHeader(read.Header.Get("Subject")); err != nil || got != oneLine("a "+name) {
-			t.Errorf("subject %q, %v; want %q", got, err, oneLine("a "+name))
+		if got, err := new(mime.WordDecoder).DecodeHeader(parsed.Header.Get("Subject")); err != nil || got != sanitizeHeader("a "+name) {
+			t.Errorf("subject %q, %v; want %q", got, err, sanitizeHeader("a "+name))
 		}
 	})
 }

@@ -7,43 +7,43 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Drill is the last fire drill of the circle.
-type Drill struct {
-	Time  time.Time `json:"time"`
-	House string    `json:"house"` // that played dead
-	By    string    `json:"by"`    // the keeper who began it
-	Good  bool      `json:"good"`
-	// Words says the same.
-	Words string `json:"words"`
+// DrillResult is the last fire drill of the circle.
+type DrillResult struct {
+	Time      time.Time `json:"time"`
+	House     string    `json:"house"` // that played dead
+	StartedBy string    `json:"by"`    // the keeper who began it
+	Passed    bool      `json:"good"`
+	// Description says the same.
+	Description string `json:"words"`
 }
 
-const whatDrill = "fire-drill" // house, by, good, boxes, kept, sig; written by package drill
+const eventDrill = "fire-drill" // house, by, good, boxes, kept, sig; written by package drill
 
 // lastDrill finds the last drill among the rows of the diary, the newest first.
-func lastDrill(rows []circlestate.Entry) *Drill {
-	e := newest(rows, "", whatDrill)
+func lastDrill(eventLog []circlestate.Event) *DrillResult {
+	e := newestEvent(eventLog, "", eventDrill)
 	if e == nil {
 		return nil
 	}
-	return &Drill{Time: milli(e.Time), House: e.About["house"], By: e.About["by"], Good: e.About["good"] == "yes"}
+	return &DrillResult{Time: timeFromMillis(e.Time), House: e.Attrs["house"], StartedBy: e.Attrs["by"], Passed: e.Attrs["good"] == "yes"}
 }
 
-// in puts it into words.
-func (d Drill) in(w *i18n.Words, now time.Time) *Drill {
+// withDescription puts it into words.
+func (d DrillResult) withDescription(tr *i18n.Translator, now time.Time) *DrillResult {
 	key := "drill.was.bad"
-	if d.Good {
+	if d.Passed {
 		key = "drill.was"
 	}
-	d.Words = w.Say(key, "house", d.House, "when", w.When(d.Time, now), "by", d.By)
+	d.Description = tr.Translate(key, "house", d.House, "when", tr.FormatRelativeTime(d.Time, now), "by", d.StartedBy)
 	return &d
 }
 
-func findDrill(s *scene) []finding {
-	d := s.report.Drill
-	if d == nil || d.Good {
+func findFailedDrill(s *ruleContext) []finding {
+	d := s.report.LastDrill
+	if d == nil || d.Passed {
 		return nil
 	}
-	f := about("house", d.House, "when", s.Words.When(d.Time, s.Now), "by", d.By)
+	f := newFinding("house", d.House, "when", s.Translator.FormatRelativeTime(d.Time, s.Now), "by", d.StartedBy)
 	f.since = d.Time
 	return []finding{f}
 }

@@ -15,31 +15,31 @@ type Reporter interface {
 	Report(ctx context.Context) (Report, error)
 }
 
-var _ Reporter = (*Watch)(nil)
+var _ Reporter = (*Monitor)(nil)
 
-// Metrics serves the figures of reports, and those of the program, to Prometheus.
+// MetricsHandler serves the figures of reports, and those of the program, to Prometheus.
 // Names of houses and boxes are in it: it is for keepers only.
-func Metrics(from Reporter) http.Handler {
+func MetricsHandler(reporter Reporter) http.Handler {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(&collector{from: from}, collectors.NewGoCollector(),
+	reg.MustRegister(&reportCollector{reporter: reporter}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return promhttp.HandlerFor(reg, promhttp.HandlerOpts{})
 }
 
-// collector turns a fresh report into figures at every scrape.
-type collector struct{ from Reporter }
+// reportCollector turns a fresh report into figures at every scrape.
+type reportCollector struct{ reporter Reporter }
 
 // Describe sends nothing: the houses and spaces are not known beforehand.
-func (c *collector) Describe(chan<- *prometheus.Desc) {}
+func (c *reportCollector) Describe(chan<- *prometheus.Desc) {}
 
-// scrapeFor is how long a scrape may ask other boxes.
-const scrapeFor = 5 * time.Second
+// scrapeTimeout is how long a scrape may ask other boxes.
+const scrapeTimeout = 5 * time.Second
 
 // Collect asks for a report; a box in no circle has no figures.
-func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	ctx, end := context.WithTimeout(context.Background(), scrapeFor)
-	defer end()
-	r, err := c.from.Report(ctx)
+func (c *reportCollector) Collect(ch chan<- prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
+	defer cancel()
+	r, err := c.reporter.Report(ctx)
 	if err != nil {
 		return
 	}
@@ -51,36 +51,36 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		desc := prometheus.NewDesc("redhen_"+name, help, names, nil)
 		ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, values...)
 	}
-	gauge("safe", "1 when everything is safe, 0 otherwise.", truth(r.Safe == Yes))
+	gauge("safe", "1 when everything is safe, 0 otherwise.", boolToFloat(r.Safe == VerdictSafe))
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
-			gauge("box_reached", "1 when the box is in reach.", truth(b.Reached.How != Away), "house", h.Name, "box", b.Name)
+			gauge("box_reached", "1 when the box is in reach.", boolToFloat(b.Connection.Kind != ConnOffline), "house", h.Name, "box", b.Name)
 			if b.Known {
-				gauge("box_bytes", "Room that the copies at the box take.", float64(b.Used), "house", h.Name, "box", b.Name)
+				gauge("box_bytes", "Room that the copies at the box take.", float64(b.UsedBytes), "house", h.Name, "box", b.Name)
 			}
 		}
 	}
 	for _, s := range r.Spaces {
 		id := s.ID.String()
 		gauge("space_houses", "Houses in reach that have everything of the space.", float64(len(s.Houses)), "space", id)
-		gauge("space_copies_wanted", "Copies wanted of the space.", float64(s.Wanted), "space", id)
-		gauge("space_writes_waiting", "Writes kept in one house, on their way to others.", float64(s.Waiting), "space", id)
+		gauge("space_copies_wanted", "Copies wanted of the space.", float64(s.WantedCopies), "space", id)
+		gauge("space_writes_waiting", "Writes kept in one house, on their way to others.", float64(s.UnreplicatedWrites), "space", id)
 		var behind uint64
-		for _, l := range s.Late {
-			behind = max(behind, l.Behind)
+		for _, l := range s.Lagging {
+			behind = max(behind, l.EntriesBehind)
 		}
 		gauge("space_behind", "Changes that the latest copy in reach has not got.", float64(behind), "space", id)
 	}
-	counts := map[Code]int{}
+	counts := map[FaultCode]int{}
 	for _, f := range r.Faults {
 		counts[f.Code]++
 	}
-	for _, row := range table() {
-		gauge("fault", "Faults of a kind that are there now.", float64(counts[row.code]), "code", string(row.code), "weight", row.weight.String())
+	for _, rule := range faultRules() {
+		gauge("fault", "Faults of a kind that are there now.", float64(counts[rule.code]), "code", string(rule.code), "weight", rule.severity.String())
 	}
 }
 
-func truth(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}

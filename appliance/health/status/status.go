@@ -26,9 +26,9 @@ import (
 // Node is what status asks the box's node.
 type Node interface {
 	CircleStatus(ctx context.Context) ([]raftnode.Status, error)
-	Directory(fn func(circlestate.View) error) error
-	// Command proposes a row of the diary.
-	Command(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
+	ViewCircleState(fn func(circlestate.View) error) error
+	// ProposeCommand proposes a row of the diary.
+	ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error)
 }
 
 var _ Node = (*raftnode.Node)(nil)
@@ -37,89 +37,89 @@ var _ Node = (*raftnode.Node)(nil)
 type Config struct {
 	Box  ident.BoxID
 	Node Node
-	// Own tells how this box is, without asking others; nil: they are asked at every look. (*raftnode.Node).Status fits.
-	Own func(context.Context) (raftnode.Status, error)
+	// LocalStatus tells how this box is, without asking others; nil: they are asked at every look. (*raftnode.Node).Status fits.
+	LocalStatus func(context.Context) (raftnode.Status, error)
 	// Links tells how this box reaches the others; nil: by its beats alone. (*p2p.Host).Links fits.
 	Links func() []p2p.Link
-	// Stirred is closed when anything happens at the node; nil: that may be at any time. (*raftnode.Node).Stirred fits.
-	Stirred func() <-chan struct{}
-	// Outside tells whether some box of the circle can be reached from the internet; nil: yes.
-	Outside func() bool
-	// Strangers tells whether strangers may help boxes to find each other, and whether they do
+	// Activity is closed when anything happens at the node; nil: that may be at any time. (*raftnode.Node).Stirred fits.
+	Activity func() <-chan struct{}
+	// InternetReachable tells whether some box of the circle can be reached from the internet; nil: yes.
+	InternetReachable func() bool
+	// DHTStatus tells whether strangers may help boxes to find each other, and whether they do
 	// now; Relays the rented ones through which this box is reached; nil: no.
-	Strangers func() (on, used bool)
-	Relays    func() []addrbook.Rented
-	// Outlook and Reach tell what keeps this box and others from being called from the
-	// internet; nil: not known. (*p2p.Host).Outlook and ReachOf fit.
-	Outlook func() p2p.Outlook
-	Reach   func(ident.BoxID) addrbook.Reach
-	// Disk tells the room of the state directory; nil: not known. See DiskOf.
-	Disk func() (Disk, error)
-	// Free tells the room of all boxes; nil: not known. (*raftnode.Node).Free fits.
-	Free func(context.Context) map[ident.BoxID]int64
-	// Rooms tells the room of people, and where copies find none; nil: not known.
-	Rooms Rooms
-	// Broken names the files whose bytes are lost; nil: not known. (*raftnode.Node).Broken fits.
-	Broken func() map[ident.ShardID][]string
+	DHTStatus func() (on, used bool)
+	Relays    func() []addrbook.RentedRelay
+	// Reachability and Reach tell what keeps this box and others from being called from the
+	// internet; nil: not known. (*p2p.Host).Outlook and ReachabilityOf fit.
+	Reachability     func() p2p.Reachability
+	PeerReachability func(ident.BoxID) addrbook.ReachabilityReport
+	// Disk tells the room of the state directory; nil: not known. See ReadDiskSpace.
+	Disk func() (DiskSpace, error)
+	// FreeBytes tells the room of all boxes; nil: not known. (*raftnode.Node).Free fits.
+	FreeBytes func(context.Context) map[ident.BoxID]int64
+	// Quotas tells the room of people, and where copies find none; nil: not known.
+	Quotas QuotaSource
+	// LostFiles names the files whose bytes are lost; nil: not known. (*raftnode.Node).Broken fits.
+	LostFiles func() map[ident.ShardID][]string
 	// Hardware tells of the machine; nil: not known. See ReadHardware.
 	Hardware func() Hardware
 	// CardProblems tells what on the card with settings cannot be used; nil: nothing.
-	CardProblems func() []Sentence
-	// MendedNotes are the small files that had gone bad, and were put right at the start.
-	MendedNotes []string
-	Wifi        func() Wifi // nil: there is none
-	// Public tells of the circle's public name, nil when it has none; nil: it has none.
-	Public func() *PublicName
-	// Home tells whether this box was given up, which boxes that were ask to come home, and
+	CardProblems func() []Translatable
+	// RepairedStateFiles are the small files that had gone bad, and were put right at the start.
+	RepairedStateFiles []string
+	Wifi               func() Wifi // nil: there is none
+	// PublicName tells of the circle's public name, nil when it has none; nil: it has none.
+	PublicName func() *PublicName
+	// RejoinState tells whether this box was given up, which boxes that were ask to come home, and
 	// whether another side went on alone, too; nil: none of it.
-	Home func() (*Outcast, []Return, *Parted)
+	RejoinState func() (*Expulsion, []RejoinRequest, *SplitBrain)
 	// SecretsExposed tells whether a box that is out still knows the circle's secrets; nil: no.
 	SecretsExposed func() bool
-	// Out tells whether this box has parted, or was called stolen; nil: it is in the circle.
-	Out func() *Out
+	// Departure tells whether this box has parted, or was called stolen; nil: it is in the circle.
+	Departure func() *Departure
 	// Tickets are the invites for boxes that were made here; nil: none.
-	Tickets func() []pair.Issued
-	// Near are the boxes that are reached on this box's own network; nil: none are.
-	Near func() []ident.BoxID
+	Tickets func() []pair.IssuedTicket
+	// LANBoxes are the boxes that are reached on this box's own network; nil: none are.
+	LANBoxes func() []ident.BoxID
 
 	Now    func() time.Time // nil: time.Now; its location is that of the words
 	Logger *slog.Logger     // nil: none
 
-	// File keeps how copies were, so that a box that was restarted knows it; empty: it forgets.
-	File string
+	// HistoryFile keeps how copies were, so that a box that was restarted knows it; empty: it forgets.
+	HistoryFile string
 
-	// Fresh is how old a report may be that is given out again; 0: one second.
-	Fresh time.Duration
-	// AwayAfter is how long a house is silent before the diary says so; 0: two minutes.
-	AwayAfter time.Duration
+	// ReportMaxAge is how old a report may be that is given out again; 0: one second.
+	ReportMaxAge time.Duration
+	// OfflineEventDelay is how long a house is silent before the diary says so; 0: two minutes.
+	OfflineEventDelay time.Duration
 }
 
-// Watch gives reports. It is safe for concurrent use.
-type Watch struct {
+// Monitor gives reports. It is safe for concurrent use.
+type Monitor struct {
 	cfg     Config
 	started time.Time
 
-	mu   sync.Mutex // guards what follows, and that one question is asked at a time
-	last Facts
-	at   time.Time
-	seen string                 // changes of the circle that last knew of
-	told map[*i18n.Words]Report // of last, in the languages that were asked for
+	mu                sync.Mutex // guards what follows, and that one question is asked at a time
+	cachedFacts       Facts
+	cachedAt          time.Time
+	cachedFingerprint string                      // changes of the circle that last knew of
+	cachedReports     map[*i18n.Translator]Report // of last, in the languages that were asked for
 
-	recorded atomic.Pointer[Facts] // what the recorder saw last
-	answers  atomic.Pointer[answers]
+	recordedFacts  atomic.Pointer[Facts] // what the recorder saw last
+	cachedStatuses atomic.Pointer[statusCache]
 
-	pastMu sync.Mutex // guards what follows
-	past   Past
-	kept   Past // as the file has it
-	keptAt time.Time
+	historyMu    sync.Mutex // guards what follows
+	history      History
+	savedHistory History // as the file has it
+	savedAt      time.Time
 
-	hwMu sync.Mutex // guards hw and hwAt
-	hw   Hardware
-	hwAt time.Time
+	hardwareMu     sync.Mutex // guards hw and hardwareReadAt
+	lastHardware   Hardware
+	hardwareReadAt time.Time
 }
 
 // New returns a Watch.
-func New(cfg Config) (*Watch, error) {
+func New(cfg Config) (*Monitor, error) {
 	if cfg.Node == nil || cfg.Box == "" {
 		return nil, errors.New("status: incomplete config")
 	}
@@ -129,185 +129,185 @@ func New(cfg Config) (*Watch, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	if cfg.Fresh == 0 {
-		cfg.Fresh = time.Second
+	if cfg.ReportMaxAge == 0 {
+		cfg.ReportMaxAge = time.Second
 	}
-	if cfg.AwayAfter == 0 {
-		cfg.AwayAfter = 2 * time.Minute
+	if cfg.OfflineEventDelay == 0 {
+		cfg.OfflineEventDelay = 2 * time.Minute
 	}
-	w := &Watch{cfg: cfg, started: cfg.Now()}
-	if cfg.File != "" {
+	m := &Monitor{cfg: cfg, started: cfg.Now()}
+	if cfg.HistoryFile != "" {
 		var err error
-		if w.past, err = readPast(cfg.File); err != nil {
+		if m.history, err = loadHistory(cfg.HistoryFile); err != nil {
 			cfg.Logger.Warn("begin without it", "err", err)
 		}
 	}
-	w.kept, w.keptAt = w.past, w.started
-	return w, nil
+	m.savedHistory, m.savedAt = m.history, m.started
+	return m, nil
 }
 
 // Report asks all boxes in reach and says how the circle is, in the language of ctx. It
 // fails on a box that is in no circle.
-func (w *Watch) Report(ctx context.Context) (Report, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	changes := w.changes()
-	if now := w.cfg.Now(); w.at.IsZero() || changes != w.seen || now.Sub(w.at).Abs() >= w.cfg.Fresh {
-		f, err := w.facts(ctx, 0)
+func (m *Monitor) Report(ctx context.Context) (Report, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	fingerprint := m.circleFingerprint()
+	if now := m.cfg.Now(); m.cachedAt.IsZero() || fingerprint != m.cachedFingerprint || now.Sub(m.cachedAt).Abs() >= m.cfg.ReportMaxAge {
+		f, err := m.collectFacts(ctx, 0)
 		if err != nil {
 			return Report{}, err
 		}
-		w.last, w.at, w.seen, w.told = f, w.cfg.Now(), changes, map[*i18n.Words]Report{}
+		m.cachedFacts, m.cachedAt, m.cachedFingerprint, m.cachedReports = f, m.cfg.Now(), fingerprint, map[*i18n.Translator]Report{}
 	}
-	in := i18n.In(ctx)
-	r, ok := w.told[in]
+	tr := i18n.FromContext(ctx)
+	r, ok := m.cachedReports[tr]
 	if !ok {
-		f := w.last
-		f.Words = in
-		r = Build(f)
-		w.told[in] = r
+		f := m.cachedFacts
+		f.Translator = tr
+		r = BuildReport(f)
+		m.cachedReports[tr] = r
 	}
 	return r, nil
 }
 
-// Neighbours are the boxes that seem to stand in this house; see Facts.Neighbours.
-func (w *Watch) Neighbours(ctx context.Context) ([]BoxFacts, error) {
-	if _, err := w.Report(ctx); err != nil {
+// UnconfirmedNeighbours are the boxes that seem to stand in this house; see Facts.UnconfirmedNeighbours.
+func (m *Monitor) UnconfirmedNeighbours(ctx context.Context) ([]BoxFacts, error) {
+	if _, err := m.Report(ctx); err != nil {
 		return nil, err
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.last.Neighbours(), nil
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.cachedFacts.UnconfirmedNeighbours(), nil
 }
 
-// changes sums up who is in the circle, what the keeper of this box decided, and whom others refuse: a report from before a change is none any more.
-func (w *Watch) changes() (sum string) {
-	_ = w.cfg.Node.Directory(func(v circlestate.View) error { // without a circle, facts says so
-		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(w.cfg.Box), refusalsOf(v))
+// circleFingerprint sums up who is in the circle, what the keeper of this box decided, and whom others refuse: a report from before a change is none any more.
+func (m *Monitor) circleFingerprint() (sum string) {
+	_ = m.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle, facts says so
+		sum = fmt.Sprint(v.Roster().Len(), v.BoxSettings(m.cfg.Box), refusalsFingerprint(v))
 		return nil
 	})
 	return sum
 }
 
-// facts gathers them. What other boxes said less than so long ago will do, while nothing happens.
-func (w *Watch) facts(ctx context.Context, holds time.Duration) (f Facts, err error) {
-	f = Facts{Started: w.started, Self: w.cfg.Box, Outside: true}
-	err = w.cfg.Node.Directory(func(v circlestate.View) (err error) {
+// collectFacts gathers them. What other boxes said less than so long ago will do, while nothing happens.
+func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f Facts, err error) {
+	f = Facts{Started: m.started, Self: m.cfg.Box, InternetReachable: true}
+	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) (err error) {
 		f.Circle, err = ReadCircle(v)
 		return err
 	})
 	if err != nil {
 		return f, err
 	}
-	var asked bool
-	if f.Boxes, asked, err = w.boxes(ctx, holds); err != nil {
+	var queried bool
+	if f.BoxStatuses, queried, err = m.boxStatuses(ctx, maxAge); err != nil {
 		return f, fmt.Errorf("ask the boxes: %w", err)
 	}
-	if w.cfg.Free != nil && slices.ContainsFunc(f.Boxes, wantsRoom) {
-		f.Free = w.cfg.Free(ctx)
+	if m.cfg.FreeBytes != nil && slices.ContainsFunc(f.BoxStatuses, hasPendingTransfers) {
+		f.FreeBytes = m.cfg.FreeBytes(ctx)
 	}
-	if w.cfg.Rooms != nil {
-		f.Allowances, f.Lacks = w.cfg.Rooms.Allowances(), w.cfg.Rooms.Lacks()
+	if m.cfg.Quotas != nil {
+		f.Allowances, f.Shortages = m.cfg.Quotas.UserQuotas(), m.cfg.Quotas.CapacityShortfalls()
 	}
-	if w.cfg.Broken != nil {
-		f.Broken = w.cfg.Broken()
+	if m.cfg.LostFiles != nil {
+		f.LostFiles = m.cfg.LostFiles()
 	}
-	f.Now = w.cfg.Now()
-	f.Hardware = w.hardware(f.Now)
-	f.MendedNotes = w.cfg.MendedNotes
-	if w.cfg.CardProblems != nil {
-		f.CardProblems = w.cfg.CardProblems()
+	f.Now = m.cfg.Now()
+	f.Hardware = m.cachedHardware(f.Now)
+	f.RepairedStateFiles = m.cfg.RepairedStateFiles
+	if m.cfg.CardProblems != nil {
+		f.CardProblems = m.cfg.CardProblems()
 	}
-	if w.cfg.Wifi != nil {
-		f.Wifi = w.cfg.Wifi()
+	if m.cfg.Wifi != nil {
+		f.Wifi = m.cfg.Wifi()
 	}
-	if w.cfg.Links != nil {
-		f.Links = w.cfg.Links()
+	if m.cfg.Links != nil {
+		f.Links = m.cfg.Links()
 	}
-	if w.cfg.Outside != nil {
-		f.Outside = w.cfg.Outside()
+	if m.cfg.InternetReachable != nil {
+		f.InternetReachable = m.cfg.InternetReachable()
 	}
-	if w.cfg.Strangers != nil {
-		f.StrangersOn, f.StrangersUsed = w.cfg.Strangers()
+	if m.cfg.DHTStatus != nil {
+		f.DHTAllowed, f.DHTInUse = m.cfg.DHTStatus()
 	}
-	if w.cfg.Relays != nil {
-		f.Relays = w.cfg.Relays()
+	if m.cfg.Relays != nil {
+		f.Relays = m.cfg.Relays()
 	}
-	if w.cfg.Outlook != nil && w.cfg.Reach != nil {
-		f.Outlook, f.Walls = w.cfg.Outlook(), map[ident.BoxID]addrbook.Wall{}
+	if m.cfg.Reachability != nil && m.cfg.PeerReachability != nil {
+		f.Reachability, f.Obstacles = m.cfg.Reachability(), map[ident.BoxID]addrbook.Obstacle{}
 		for _, b := range f.Circle.Boxes {
-			f.Walls[b.ID] = w.cfg.Reach(b.ID).Wall
+			f.Obstacles[b.ID] = m.cfg.PeerReachability(b.ID).Obstacle
 		}
 	}
-	if w.cfg.Public != nil {
-		f.Public = w.cfg.Public()
+	if m.cfg.PublicName != nil {
+		f.PublicName = m.cfg.PublicName()
 	}
-	if w.cfg.Home != nil {
-		f.Outcast, f.Returns, f.Parted = w.cfg.Home()
+	if m.cfg.RejoinState != nil {
+		f.Expulsion, f.RejoinRequests, f.SplitBrain = m.cfg.RejoinState()
 	}
-	f.SecretsExposed = w.cfg.SecretsExposed != nil && w.cfg.SecretsExposed()
-	if w.cfg.Out != nil {
-		f.Out = w.cfg.Out()
+	f.SecretsExposed = m.cfg.SecretsExposed != nil && m.cfg.SecretsExposed()
+	if m.cfg.Departure != nil {
+		f.Departure = m.cfg.Departure()
 	}
-	if w.cfg.Tickets != nil {
-		f.Tickets = w.cfg.Tickets()
+	if m.cfg.Tickets != nil {
+		f.Tickets = m.cfg.Tickets()
 	}
-	if w.cfg.Near != nil {
-		f.Near = w.cfg.Near()
+	if m.cfg.LANBoxes != nil {
+		f.LANBoxes = m.cfg.LANBoxes()
 	}
-	if w.cfg.Disk != nil {
-		if f.Disk, err = w.cfg.Disk(); err != nil {
-			w.cfg.Logger.Warn("room of the disk is not known", "err", err)
+	if m.cfg.Disk != nil {
+		if f.Disk, err = m.cfg.Disk(); err != nil {
+			m.cfg.Logger.Warn("room of the disk is not known", "err", err)
 		}
 	}
-	f.Past = w.remember(f, asked)
+	f.History = m.updateHistory(f, queried)
 	return f, nil
 }
 
-// keepEvery is how often it is stored how copies are; news are stored within newsEvery.
+// historySaveInterval is how often it is stored how copies are; news are stored within historyChangeSaveDelay.
 const (
-	keepEvery = time.Hour
-	newsEvery = time.Minute
+	historySaveInterval    = time.Hour
+	historyChangeSaveDelay = time.Minute
 )
 
-// remember takes what was seen into the past, if the boxes were asked, and stores that now and then.
-func (w *Watch) remember(f Facts, asked bool) Past {
-	w.pastMu.Lock()
-	defer w.pastMu.Unlock()
-	if asked {
-		w.past = w.past.after(f, newTally(f))
+// updateHistory takes what was seen into the past, if the boxes were asked, and stores that now and then.
+func (m *Monitor) updateHistory(f Facts, queried bool) History {
+	m.historyMu.Lock()
+	defer m.historyMu.Unlock()
+	if queried {
+		m.history = m.history.advance(f, newFactIndex(f))
 	}
-	if ago := f.Now.Sub(w.keptAt).Abs(); ago >= keepEvery || ago >= newsEvery && w.past.news(w.kept) {
-		w.keep(f.Now)
+	if ago := f.Now.Sub(m.savedAt).Abs(); ago >= historySaveInterval || ago >= historyChangeSaveDelay && m.history.hasDifferentReplicas(m.savedHistory) {
+		m.saveHistory(f.Now)
 	}
-	return w.past
+	return m.history
 }
 
-// keep stores the past. The caller holds pastMu.
-func (w *Watch) keep(now time.Time) {
-	if w.keptAt = now; w.cfg.File == "" {
+// saveHistory stores the past. The caller holds historyMu.
+func (m *Monitor) saveHistory(now time.Time) {
+	if m.savedAt = now; m.cfg.HistoryFile == "" {
 		return
 	}
-	if err := w.past.write(w.cfg.File); err != nil {
-		w.cfg.Logger.Warn("not stored", "err", err)
+	if err := m.history.save(m.cfg.HistoryFile); err != nil {
+		m.cfg.Logger.Warn("not stored", "err", err)
 		return
 	}
-	w.kept = w.past
+	m.savedHistory = m.history
 }
 
-// The room of a disk. Below ReserveBytes no files are taken any more, so that the box
+// The room of a disk. Below DiskReserveBytes no files are taken any more, so that the box
 // itself goes on; it counts as full a little before.
 const (
-	ReserveBytes = 64 << 20
-	FullBytes    = ReserveBytes + 16<<20
+	DiskReserveBytes = 64 << 20
+	DiskFullBytes    = DiskReserveBytes + 16<<20
 )
 
-// DiskOf returns the room of the file system that holds dir.
-func DiskOf(dir string) (Disk, error) {
+// ReadDiskSpace returns the room of the file system that holds dir.
+func ReadDiskSpace(dir string) (DiskSpace, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {
-		return Disk{}, fmt.Errorf("room of %s: %w", dir, err)
+		return DiskSpace{}, fmt.Errorf("room of %s: %w", dir, err)
 	}
 	size := int64(st.Bsize)
-	return Disk{Total: int64(st.Blocks) * size, Free: int64(st.Bavail) * size}, nil
+	return DiskSpace{Total: int64(st.Blocks) * size, Free: int64(st.Bavail) * size}, nil
 }

@@ -20,94 +20,94 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// later is what a box sees after it had seen something else, an hour ago.
-func later(f, earlier Facts) Facts {
+// withEarlierFacts is what a box sees after it had seen something else, an hour ago.
+func withEarlierFacts(f, earlier Facts) Facts {
 	earlier.Now = f.Now.Add(-time.Hour)
-	f.Past = Past{}.after(earlier, newTally(earlier))
+	f.History = History{}.advance(earlier, newFactIndex(earlier))
 	return f
 }
 
-// TestEverythingInOneSentence: what a box says of all spaces, from what it sees and saw.
-func TestEverythingInOneSentence(t *testing.T) {
-	two, three := whole(2), whole(3)
-	unled := func(f Facts) Facts { // as when too few are left to decide
-		for i := range f.Boxes {
-			for s := range f.Boxes[i].Shards {
-				f.Boxes[i].Shards[s].Leads = false
+// TestSummary_AllSpaces: what a box says of all spaces, from what it sees and saw.
+func TestSummary_AllSpaces(t *testing.T) {
+	two, three := healthyFacts(2), healthyFacts(3)
+	leaderless := func(f Facts) Facts { // as when too few are left to decide
+		for i := range f.BoxStatuses {
+			for s := range f.BoxStatuses[i].Shards {
+				f.BoxStatuses[i].Shards[s].IsLeader = false
 			}
 		}
 		return f
 	}
-	burnt := whole(1)
-	started := later(unled(away(whole(2), 2)), two)
-	started.Started, started.Boxes[0].Boxes[0].Last = noon.Add(-time.Minute), 0
+	burnt := healthyFacts(1)
+	started := withEarlierFacts(leaderless(withOfflineBox(healthyFacts(2), 2)), two)
+	started.Started, started.BoxStatuses[0].Boxes[0].LastSeen = testNoon.Add(-time.Minute), 0
 	for _, tc := range []struct {
-		name  string
-		facts Facts
-		want  Verdict
-		says  string
+		name     string
+		facts    Facts
+		want     Verdict
+		wantText string
 	}{
-		{"three houses, all complete", three, Yes, "Backed up in 3 houses."},
-		{"two houses, all complete", two, Yes, "Backed up in 2 houses."},
-		{"one house", whole(1), NotYet, "Everything is here. A friend’s house makes it safe."},
-		{"one of three away", later(away(whole(3), 2), three), Yes, "Backed up in 2 houses. Mill Lane has been offline since 10:00."},
-		{"one of two away", later(unled(away(whole(2), 2)), two), NotYet, "Only one copy can be reached right now, here. Mill Lane has been offline since 10:00."},
-		{"one of two burnt", later(burnt, two), No, "Everything is in one house only: Oak Street."},
-		{"just started, and nobody answers", started, NotYet, "Everything was in 2 houses at 11:00. Mill Lane has been offline since 10:00. Newer changes may be missing here."},
-		{"a copy is behind", later(edit(behind), three), Yes, "Backed up in 2 houses. A third house is being filled."},
-		{"a fresh copy has no say", edit(func(s *raftnode.ShardStatus) { s.Members[1].Voter = false }), Yes, "Backed up in 3 houses."},
-		{"a third copy is not there yet", edit(func(s *raftnode.ShardStatus) { s.Members = s.Members[:2] }), Yes, "Backed up in 2 houses."},
-		{"somebody's second copy is not there yet", edit(func(s *raftnode.ShardStatus) {
-			s.Members[1].Owes, s.Members = true, s.Members[:2]
-		}), NotYet, "Everything is here, and on its way to Mill Lane."},
-		{"a write waits", edit(func(s *raftnode.ShardStatus) { s.Pending, s.Journaled = 2, 1 }), NotYet, "One change is in one house only. The rest is backed up in 3 houses."},
-		{"nobody leads", unled(whole(3)), NotYet, "The backup cannot be checked right now."},
-		{"nobody leads since a moment ago", later(unled(whole(3)), three), Yes, "Backed up in 3 houses."},
+		{"three houses, all complete", three, VerdictSafe, "Backed up in 3 houses."},
+		{"two houses, all complete", two, VerdictSafe, "Backed up in 2 houses."},
+		{"one house", healthyFacts(1), VerdictNotYetSafe, "Everything is here. A friend’s house makes it safe."},
+		{"one of three away", withEarlierFacts(withOfflineBox(healthyFacts(3), 2), three), VerdictSafe, "Backed up in 2 houses. Mill Lane has been offline since 10:00."},
+		{"one of two away", withEarlierFacts(leaderless(withOfflineBox(healthyFacts(2), 2)), two), VerdictNotYetSafe, "Only one copy can be reached right now, here. Mill Lane has been offline since 10:00."},
+		{"one of two burnt", withEarlierFacts(burnt, two), VerdictUnsafe, "Everything is in one house only: Oak Street."},
+		{"just started, and nobody answers", started, VerdictNotYetSafe, "Everything was in 2 houses at 11:00. Mill Lane has been offline since 10:00. Newer changes may be missing here."},
+		{"a copy is behind", withEarlierFacts(factsWithLeaderChange(makeFollowerLag), three), VerdictSafe, "Backed up in 2 houses. A third house is being filled."},
+		{"a fresh copy has no say", factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[1].Voter = false }), VerdictSafe, "Backed up in 3 houses."},
+		{"a third copy is not there yet", factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members = s.Members[:2] }), VerdictSafe, "Backed up in 2 houses."},
+		{"somebody's second copy is not there yet", factsWithLeaderChange(func(s *raftnode.ShardStatus) {
+			s.Members[1].MissingChunks, s.Members = true, s.Members[:2]
+		}), VerdictNotYetSafe, "Everything is here, and on its way to Mill Lane."},
+		{"a write waits", factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.PendingWrites, s.JournaledWrites = 2, 1 }), VerdictNotYetSafe, "One change is in one house only. The rest is backed up in 3 houses."},
+		{"nobody leads", leaderless(healthyFacts(3)), VerdictNotYetSafe, "The backup cannot be checked right now."},
+		{"nobody leads since a moment ago", withEarlierFacts(leaderless(healthyFacts(3)), three), VerdictSafe, "Backed up in 3 houses."},
 	} {
-		if got := Build(tc.facts); got.Safe != tc.want || got.Sentence != tc.says {
-			t.Errorf("%s: %q, %q; want %q, %q", tc.name, got.Safe, got.Sentence, tc.want, tc.says)
+		if got := BuildReport(tc.facts); got.Safe != tc.want || got.SummaryText != tc.wantText {
+			t.Errorf("%s: %q, %q; want %q, %q", tc.name, got.Safe, got.SummaryText, tc.want, tc.wantText)
 		}
 	}
 }
 
-// TestTheWorstKeptIsNamed: of several people those are named whose files are less safe.
-func TestTheWorstKeptIsNamed(t *testing.T) {
-	f := whole(3)
-	f.Circle.Spaces = append(f.Circle.Spaces, SpaceFacts{ID: ada + 1, Name: "ben", Owner: "Ben Carter", Copies: 3})
-	sh := f.Boxes[0].Shards[1]
-	sh.Shard, sh.Members = ada+1, []raftnode.MemberStatus{sh.Members[0], sh.Members[1]}
-	sh.Members[1].Owes = true
-	f.Boxes[0].Shards = append(f.Boxes[0].Shards, sh)
-	r := Build(f)
-	if want := "Everything of Ben Carter is here, and on its way to Mill Lane."; r.Sentence != want || r.Safe != NotYet {
-		t.Errorf("%s: %q, want %q", r.Safe, r.Sentence, want)
+// TestSummary_NamesLeastSafeUser: of several people those are named whose files are less safe.
+func TestSummary_NamesLeastSafeUser(t *testing.T) {
+	f := healthyFacts(3)
+	f.Circle.Spaces = append(f.Circle.Spaces, SpaceFacts{ID: adaShard + 1, Name: "ben", OwnerName: "Ben Carter", WantedCopies: 3})
+	sh := f.BoxStatuses[0].Shards[1]
+	sh.Shard, sh.Members = adaShard+1, []raftnode.MemberStatus{sh.Members[0], sh.Members[1]}
+	sh.Members[1].MissingChunks = true
+	f.BoxStatuses[0].Shards = append(f.BoxStatuses[0].Shards, sh)
+	r := BuildReport(f)
+	if want := "Everything of Ben Carter is here, and on its way to Mill Lane."; r.SummaryText != want || r.Safe != VerdictNotYetSafe {
+		t.Errorf("%s: %q, want %q", r.Safe, r.SummaryText, want)
 	}
-	for name, want := range map[string]string{"ada": "Backed up in 3 houses.", "ben": "All yours is here, and on its way to Mill Lane.", "": r.Sentence} {
-		if got := r.Mine(nil, name, true); got.Text != want {
+	for name, want := range map[string]string{"ada": "Backed up in 3 houses.", "ben": "All yours is here, and on its way to Mill Lane.", "": r.SummaryText} {
+		if got := r.SummaryFor(nil, name, true); got.Text != want {
 			t.Errorf("%q reads %q, want %q", name, got.Text, want)
 		}
 	}
 }
 
-// edit is three houses with one thing changed at the leader of ada's files.
-func edit(change func(*raftnode.ShardStatus)) Facts {
-	f := whole(3)
-	change(&f.Boxes[0].Shards[1])
+// factsWithLeaderChange is three houses with one thing changed at the leader of ada's files.
+func factsWithLeaderChange(change func(*raftnode.ShardStatus)) Facts {
+	f := healthyFacts(3)
+	change(&f.BoxStatuses[0].Shards[1])
 	return f
 }
 
-// TestYesMeansTwoHouses: whatever the facts, a box that remembers nothing says yes only
+// TestVerdict_SafeRequiresTwoHouses: whatever the facts, a box that remembers nothing says yes only
 // while two houses in reach have every byte of everybody's files.
-func TestYesMeansTwoHouses(t *testing.T) {
+func TestVerdict_SafeRequiresTwoHouses(t *testing.T) {
 	yes := 0
-	f := whole(3)
+	f := healthyFacts(3)
 	for bits := range 1 << 6 {
-		for m := range f.Boxes[0].Shards[1].Members {
-			f.Boxes[0].Shards[1].Members[m].Owes = bits>>(2*m)&1 == 1
-			f.Boxes[0].Shards[1].Members[m].Alive = m == 0 || bits>>(2*m+1)&1 == 0
+		for m := range f.BoxStatuses[0].Shards[1].Members {
+			f.BoxStatuses[0].Shards[1].Members[m].MissingChunks = bits>>(2*m)&1 == 1
+			f.BoxStatuses[0].Shards[1].Members[m].Online = m == 0 || bits>>(2*m+1)&1 == 0
 		}
-		r := Build(f)
-		if enough := len(r.Spaces[1].Houses) >= 2; enough != (r.Safe == Yes) {
+		r := BuildReport(f)
+		if enough := len(r.Spaces[1].Houses) >= 2; enough != (r.Safe == VerdictSafe) {
 			t.Fatalf("bits %b: %s with %d houses", bits, r.Safe, len(r.Spaces[1].Houses))
 		} else if enough {
 			yes++
@@ -118,160 +118,162 @@ func TestYesMeansTwoHouses(t *testing.T) {
 	}
 }
 
-func TestReachedInWords(t *testing.T) {
-	f := away(whole(4), 4)
-	f.Links[1] = p2p.Link{Box: boxID(3), State: p2p.Relayed, Via: boxID(2), Since: noon.Add(-time.Minute)}
-	r := Build(f)
+func TestConnection_Descriptions(t *testing.T) {
+	f := withOfflineBox(healthyFacts(4), 4)
+	f.Links[1] = p2p.Link{Box: boxID(3), State: p2p.LinkRelayed, Via: boxID(2), Since: testNoon.Add(-time.Minute)}
+	r := BuildReport(f)
 	var got []string
 	for _, h := range r.Houses {
-		got = append(got, h.Name+": "+h.Reached.Words)
+		got = append(got, h.Name+": "+h.Connection.Description)
 	}
 	want := []string{"Oak Street: this house", "Hill Farm: through box 2", "Mill Lane: direct", "Quay: not since 10:00"}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}
-	if q := r.Houses[3].Boxes[0]; q.Known || !q.LastSeen.Equal(noon) { // the others hear it still
+	if q := r.Houses[3].Boxes[0]; q.Known || !q.LastSeen.Equal(testNoon) { // the others hear it still
 		t.Errorf("known %v, last seen %v", q.Known, q.LastSeen)
 	}
 }
 
-// TestHousesThatDecide: each of two, an odd number of more, at most five; and a circle is
+// TestReport_CountsVotingHouses: each of two, an odd number of more, at most five; and a circle is
 // settled only then, while the calm line is about copies alone.
-func TestHousesThatDecide(t *testing.T) {
+func TestReport_CountsVotingHouses(t *testing.T) {
 	for houses, want := range map[int]int{1: 1, 2: 2, 3: 3, 4: 3} {
-		f := whole(houses)
-		for s := range f.Boxes[0].Shards {
-			for m := range f.Boxes[0].Shards[s].Members {
-				f.Boxes[0].Shards[s].Members[m].Voter = m < want
+		f := healthyFacts(houses)
+		for s := range f.BoxStatuses[0].Shards {
+			for m := range f.BoxStatuses[0].Shards[s].Members {
+				f.BoxStatuses[0].Shards[s].Members[m].Voter = m < want
 			}
 		}
-		r := Build(f)
-		if sp := r.Spaces[0]; sp.Deciding != want || sp.Deciders != want || r.Settled() != (houses > 1) {
-			t.Errorf("%d houses: %d of %d decide, safe: %s", houses, sp.Deciding, sp.Deciders, r.Safe)
+		r := BuildReport(f)
+		if sp := r.Spaces[0]; sp.VotingHouses != want || sp.PlannedVotingHouses != want || r.IsFullyReplicated() != (houses > 1) {
+			t.Errorf("%d houses: %d of %d decide, safe: %s", houses, sp.VotingHouses, sp.PlannedVotingHouses, r.Safe)
 		}
-		f.Boxes[0].Shards[0].Members[want-1].Voter = false
-		if r := Build(f); r.Settled() || houses > 1 && r.Safe != Yes {
-			t.Errorf("%d houses: settled with %d that decide, or not safe: %s", houses, want-1, r.Sentence)
+		f.BoxStatuses[0].Shards[0].Members[want-1].Voter = false
+		if r := BuildReport(f); r.IsFullyReplicated() || houses > 1 && r.Safe != VerdictSafe {
+			t.Errorf("%d houses: settled with %d that decide, or not safe: %s", houses, want-1, r.SummaryText)
 		}
 	}
 }
 
-// faultScenes makes each fault of the table happen.
-func faultScenes() map[Code]Facts {
-	waits, salvaged := away(whole(2), 2), whole(1)
-	waits.Boxes[0].Shards[1].Failed = raftnode.ErrLogLost.Error()
-	salvaged.Boxes[0].Shards[1].Mended, salvaged.Boxes[0].Shards[1].Renumbered, salvaged.Boxes[0].Shards[1].Salvaged = 1, 1, 1
-	f := map[Code]Facts{
-		CodeAlone:     away(whole(2), 2),
-		CodeHouseAway: away(whole(3), 2),
-		CodeOneHouse:  whole(1),
-		CodeFewHouses: whole(2),
-		CodeApart: edit(func(s *raftnode.ShardStatus) {
-			s.Leads, s.Apart = false, true
+// faultScenarios makes each fault of the table happen.
+func faultScenarios() map[FaultCode]Facts {
+	waits, salvaged := withOfflineBox(healthyFacts(2), 2), healthyFacts(1)
+	waits.BoxStatuses[0].Shards[1].FailureReason = raftnode.ErrLogLost.Error()
+	salvaged.BoxStatuses[0].Shards[1].Repairs, salvaged.BoxStatuses[0].Shards[1].LogRepairs, salvaged.BoxStatuses[0].Shards[1].SalvagedLogs = 1, 1, 1
+	f := map[FaultCode]Facts{
+		CodeIsolated:     withOfflineBox(healthyFacts(2), 2),
+		CodeHouseOffline: withOfflineBox(healthyFacts(3), 2),
+		CodeSingleHouse:  healthyFacts(1),
+		CodeTooFewHouses: healthyFacts(2),
+		CodePartitioned: factsWithLeaderChange(func(s *raftnode.ShardStatus) {
+			s.IsLeader, s.Partitioned = false, true
 		}),
-		CodeWaiting:        edit(func(s *raftnode.ShardStatus) { s.Pending, s.Journaled = 3, 3 }),
-		CodeGrowing:        edit(func(s *raftnode.ShardStatus) { s.Members[1].Behind, s.Members[2].Owes = 12, true }),
-		CodeFresh:          edit(func(s *raftnode.ShardStatus) { s.Members[2].Voter = false }),
-		CodeUnheard:        edit(func(s *raftnode.ShardStatus) { s.Leads = false }),
-		CodeStoppedNewer:   edit(func(s *raftnode.ShardStatus) { s.Failed = "entry 9: directory: command of an unknown kind" }),
-		CodeStoppedDamaged: edit(func(s *raftnode.ShardStatus) { s.Failed = raftnode.ErrStateDamaged.Error() }),
-		CodeLogDamaged:     edit(func(s *raftnode.ShardStatus) { s.Failed = raftnode.ErrLogLost.Error() }),
-		CodeLogWaits:       waits,
-		CodeListLoss:       edit(func(s *raftnode.ShardStatus) { s.Damaged = "x.loss" }),
-		CodeLogSalvaged:    salvaged,
-		CodeStopped:        edit(func(s *raftnode.ShardStatus) { s.Failed = "entry 9: unexpected end" }),
-		CodeTrouble:        edit(func(s *raftnode.ShardStatus) { s.Trouble = "copy state: input/output error" }),
-		CodeListRotten:     edit(func(s *raftnode.ShardStatus) { s.Trouble = raftnode.ErrStateRotten.Error() + ": checksum" }),
-		CodeJournalDamaged: edit(func(s *raftnode.ShardStatus) { s.Damaged, s.Trouble = "x", "the disk is full" }),
-		CodeJournalMended:  edit(func(s *raftnode.ShardStatus) { s.Recopied = true }),
-		CodeMended:         edit(func(s *raftnode.ShardStatus) { s.Mended = 2 }),
-		CodeCardBehind:     edit(func(s *raftnode.ShardStatus) { s.Card = card{Forgot: true, Behind: true} }),
-		CodeEstranged:      estranged(),
-		CodeCardLost:       edit(func(s *raftnode.ShardStatus) { s.Card = card{Forgot: true, Nowhere: true} }),
-		CodeCardForgot:     edit(func(s *raftnode.ShardStatus) { s.Card = card{Forgot: true} }),
-		CodeDiffers:        edit(func(s *raftnode.ShardStatus) { s.Card = card{Parted: true, Branch: true} }),
-		CodeDiffered:       edit(func(s *raftnode.ShardStatus) { s.Card = card{Parted: true} }),
-		CodeListMended:     edit(func(s *raftnode.ShardStatus) { s.Mended, s.Rebuilt = 1, 1 }),
-		CodeLogMended:      edit(func(s *raftnode.ShardStatus) { s.Mended, s.Renumbered = 1, 1 }),
-		CodeBytesMissing:   later(allOwe(), allOwe()),
-		CodeNoCopy:         stranded(whole(2), 3),
-		CodeLastCopy:       leftAt(refusedBy(2, 3), 1),
-		CodeNotice:         noticed(refusedBy(2, 3), 60),
-		CodeLastNotice:     noticed(refusedBy(1, 2, 3), 60),
-		CodeRefused:        refusedBy(3),
-		CodeLastRoom:       fullAt(2, 3),
-		CodeNoRoom:         fullAt(3),
+		CodeWritesUnreplicated:   factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.PendingWrites, s.JournaledWrites = 3, 3 }),
+		CodeReplicasSyncing:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[1].EntriesBehind, s.Members[2].MissingChunks = 12, true }),
+		CodeReplicasNotVoting:    factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Members[2].Voter = false }),
+		CodeReplicationUnknown:   factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.IsLeader = false }),
+		CodeStoppedOnNewerFormat: factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.FailureReason = "entry 9: directory: command of an unknown kind" }),
+		CodeStoppedOnDamage:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.FailureReason = raftnode.ErrStateCorrupt.Error() }),
+		CodeLogDamaged:           factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.FailureReason = raftnode.ErrLogLost.Error() }),
+		CodeLogRepairBlocked:     waits,
+		CodeCatalogLoss:          factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.QuarantinedFile = "x.loss" }),
+		CodeLogSalvaged:          salvaged,
+		CodeReplicaStopped:       factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.FailureReason = "entry 9: unexpected end" }),
+		CodeMaintenanceError:     factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.HousekeepingError = "copy state: input/output error" }),
+		CodeStateCorrupt: factsWithLeaderChange(func(s *raftnode.ShardStatus) {
+			s.HousekeepingError = raftnode.ErrStateCorruptNoPeer.Error() + ": checksum"
+		}),
+		CodeJournalDamaged:          factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.QuarantinedFile, s.HousekeepingError = "x", "the disk is full" }),
+		CodeJournalRepaired:         factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.JournalRepaired = true }),
+		CodeChunksRepaired:          factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs = 2 }),
+		CodeRollbackNotCaughtUp:     factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{RolledBack: true, StillBehind: true} }),
+		CodeIgnoredByPeer:           ignoredByPeerFacts(),
+		CodeRollbackDataLost:        factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{RolledBack: true, Unrecoverable: true} }),
+		CodeRollbackRecovered:       factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{RolledBack: true} }),
+		CodeReplicaDiverged:         factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{Diverged: true, HasUnmergedBranch: true} }),
+		CodeDivergenceResolved:      factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Rollback = rollbackStatus{Diverged: true} }),
+		CodeStateRebuilt:            factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs, s.StateRepairs = 1, 1 }),
+		CodeLogRepaired:             factsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs, s.LogRepairs = 1, 1 }),
+		CodeDataMissing:             withEarlierFacts(factsAllLackingChunks(), factsAllLackingChunks()),
+		CodeNoCopyLeft:              withNoReachableReplica(healthyFacts(2), 3),
+		CodeLastCopy:                withFirstReplicas(factsRefusedBy(2, 3), 1),
+		CodeEvictionPending:         withNoticeAge(factsRefusedBy(2, 3), 60),
+		CodeLastCopyEvictionPending: withNoticeAge(factsRefusedBy(1, 2, 3), 60),
+		CodeReplicasRefused:         factsRefusedBy(3),
+		CodeNoSpaceForSecondCopy:    factsWithFullBoxes(2, 3),
+		CodeNoSpaceForCopy:          factsWithFullBoxes(3),
 	}
-	full, low, clock, gone, outside, unchecked := whole(3), whole(3), whole(3), whole(3), away(whole(3), 3), whole(3)
-	unchecked.Boxes[1].Care.Scrub.Last.Ended = noon.Add(-50 * 24 * time.Hour).UnixMilli()
-	f[CodeUnchecked] = unchecked
-	maps.Copy(f, oldScenes())
-	drilled := whole(3)
-	drilled.Circle.Drill = lastDrill([]circlestate.Entry{{What: whatDrill, Time: noon.Add(-3 * time.Hour).UnixMilli(), About: map[string]string{"house": "Mill Lane", "by": "Ben", "good": "no"}}})
-	f[CodeDrill] = drilled
-	silent := away(whole(3), 2)
-	silent.Circle.AwaySince = awaySince([]circlestate.Entry{
-		entry(whatAway, "", "house", "Mill Lane", "since", fmt.Sprint(noon.Add(-9*24*time.Hour).UnixMilli())),
-		entry(whatBack, "", "house", "Mill Lane", "since", "1"),
-		entry(whatBack, "", "house", "Hill Farm", "since", "1"),
+	full, low, clock, gone, outside, unchecked := healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3), withOfflineBox(healthyFacts(3), 3), healthyFacts(3)
+	unchecked.BoxStatuses[1].Maintenance.Scrub.LastPass.FinishedAt = testNoon.Add(-50 * 24 * time.Hour).UnixMilli()
+	f[CodeScrubOverdue] = unchecked
+	maps.Copy(f, outdatedScenarios())
+	drilled := healthyFacts(3)
+	drilled.Circle.LastDrill = lastDrill([]circlestate.Event{{Type: eventDrill, Time: testNoon.Add(-3 * time.Hour).UnixMilli(), Attrs: map[string]string{"house": "Mill Lane", "by": "Ben", "good": "no"}}})
+	f[CodeDrillFailed] = drilled
+	silent := withOfflineBox(healthyFacts(3), 2)
+	silent.Circle.OfflineSince = offlineSinceFromLog([]circlestate.Event{
+		newEvent(eventHouseOffline, "", "house", "Mill Lane", "since", fmt.Sprint(testNoon.Add(-9*24*time.Hour).UnixMilli())),
+		newEvent(eventHouseOnline, "", "house", "Mill Lane", "since", "1"),
+		newEvent(eventHouseOnline, "", "house", "Hill Farm", "since", "1"),
 	})
-	f[CodeSilent] = silent
-	near := whole(2)
-	near.Near = []ident.BoxID{boxID(2)}
+	f[CodeHouseLongOffline] = silent
+	near := healthyFacts(2)
+	near.LANBoxes = []ident.BoxID{boxID(2)}
 	f[CodeSameHouse] = near
-	lost, back := away(whole(2), 2), whole(1)
-	two := whole(1)
-	two.Parted = &Parted{Since: noon.Add(-50 * time.Minute), Here: []string{"Oak Street"}, There: []string{"Mill Lane"}}
-	chosen := whole(1)
-	chosen.Parted = &Parted{Since: noon.Add(-50 * time.Minute), Here: []string{"Oak Street"}, There: []string{"Mill Lane"}, Picked: "Mill Lane"}
-	lost.Outcast = &Outcast{Since: noon.Add(-30 * time.Hour), Box: "box 2", House: "Mill Lane"}
-	back.Returns = []Return{{Box: "box 2", House: "Mill Lane", Since: noon.Add(-time.Hour)}}
-	f[CodeGivenUp], f[CodeReturned], f[CodeParted], f[CodePicked] = lost, back, two, chosen
-	full.Disk = Disk{Total: 32e9, Free: 3e6}
-	low.Disk = Disk{Total: 32e9, Free: 2e9}
-	clock.Boxes[2].Time += (26 * time.Hour).Milliseconds()
-	gone.Circle.Petitions = []Petition{{Box: "box 2", House: "Mill Lane", By: []string{"Ada"}, Asked: []Person{{"c", "Cleo"}, {"d", "Dora"}}, Replacement: "box 3", Needs: 1, Since: noon.Add(-50 * time.Hour)}}
-	stolen := whole(3)
-	stolen.Circle.Stolen = []Theft{{Box: "box 4", House: "Quay", Since: noon.Add(-50 * time.Hour)}}
-	out := away(whole(2), 2)
-	out.Out = &Out{Since: noon.Add(-time.Hour)}
-	f[CodeStolen], f[CodeOut] = stolen, out
-	outside.Outside = false
-	for code, facts := range machineScenes() {
+	lost, back := withOfflineBox(healthyFacts(2), 2), healthyFacts(1)
+	two := healthyFacts(1)
+	two.SplitBrain = &SplitBrain{Since: testNoon.Add(-50 * time.Minute), ThisSide: []string{"Oak Street"}, OtherSide: []string{"Mill Lane"}}
+	chosen := healthyFacts(1)
+	chosen.SplitBrain = &SplitBrain{Since: testNoon.Add(-50 * time.Minute), ThisSide: []string{"Oak Street"}, OtherSide: []string{"Mill Lane"}, ChosenHouse: "Mill Lane"}
+	lost.Expulsion = &Expulsion{Since: testNoon.Add(-30 * time.Hour), Box: "box 2", House: "Mill Lane"}
+	back.RejoinRequests = []RejoinRequest{{Box: "box 2", House: "Mill Lane", Since: testNoon.Add(-time.Hour)}}
+	f[CodeExpelled], f[CodeRejoinRequested], f[CodeSplitBrain], f[CodeSplitBrainSideChosen] = lost, back, two, chosen
+	full.Disk = DiskSpace{Total: 32e9, Free: 3e6}
+	low.Disk = DiskSpace{Total: 32e9, Free: 2e9}
+	clock.BoxStatuses[2].Time += (26 * time.Hour).Milliseconds()
+	gone.Circle.Petitions = []Petition{{Box: "box 2", House: "Mill Lane", SignedBy: []string{"Ada"}, PendingSigners: []User{{"c", "Cleo"}, {"d", "Dora"}}, Replacement: "box 3", SignaturesNeeded: 1, Since: testNoon.Add(-50 * time.Hour)}}
+	stolen := healthyFacts(3)
+	stolen.Circle.Thefts = []Theft{{Box: "box 4", House: "Quay", Since: testNoon.Add(-50 * time.Hour)}}
+	out := withOfflineBox(healthyFacts(2), 2)
+	out.Departure = &Departure{Since: testNoon.Add(-time.Hour)}
+	f[CodeBoxStolen], f[CodeDeparted] = stolen, out
+	outside.InternetReachable = false
+	for code, facts := range hardwareScenarios() {
 		f[code] = facts
 	}
-	for code, facts := range publicScenes() {
+	for code, facts := range publicNameScenarios() {
 		f[code] = facts
 	}
-	f[CodeDiskFull], f[CodeDiskNearlyFull], f[CodeClock], f[CodePetition], f[CodeOutside] = full, low, clock, gone, outside
+	f[CodeDiskFull], f[CodeDiskNearlyFull], f[CodeClockSkew], f[CodePetitionPending], f[CodeNotInternetReachable] = full, low, clock, gone, outside
 	return f
 }
 
-// TestFaultsInWords shows every row of the table as a person reads it. With
+// TestFaults_GoldenText shows every row of the table as a person reads it. With
 // REDHEN_UPDATE=1 the golden file is written anew.
-func TestFaultsInWords(t *testing.T) {
+func TestFaults_GoldenText(t *testing.T) {
 	var got strings.Builder
-	scenes := faultScenes()
-	for _, row := range table() {
-		f, ok := scenes[row.code]
+	scenarios := faultScenarios()
+	for _, rule := range faultRules() {
+		f, ok := scenarios[rule.code]
 		if !ok {
-			t.Errorf("%s: no scene makes it happen", row.code)
+			t.Errorf("%s: no scene makes it happen", rule.code)
 			continue
 		}
-		faults := Build(f).Faults
-		i := slices.IndexFunc(faults, func(x Fault) bool { return x.Code == row.code })
+		faults := BuildReport(f).Faults
+		i := slices.IndexFunc(faults, func(x Fault) bool { return x.Code == rule.code })
 		if i < 0 {
-			t.Errorf("%s: not found in its scene", row.code)
+			t.Errorf("%s: not found in its scene", rule.code)
 			continue
 		}
 		x := faults[i]
 		fmt.Fprintf(&got, "%s (%s)\n  What:  %s\n  Lost:  %s\n  Heals: %s\n  Do:    %s\n  Help:  %s\n\n",
-			x.Code, x.Weight, x.What, x.Lost, x.Heals, x.Do, x.Help)
+			x.Code, x.Severity, x.Description, x.DataLoss, x.SelfHealing, x.Action, x.Help)
 	}
-	golden(t, "faults.golden", got.String())
+	checkGolden(t, "faults.golden", got.String())
 }
 
-func golden(t *testing.T, name, got string) {
+func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if os.Getenv("REDHEN_UPDATE") != "" {
@@ -288,12 +290,12 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-// TestWordsForPeople: no text of a fault says what only we say, and none is left open.
-func TestWordsForPeople(t *testing.T) {
+// TestFaults_AvoidJargon: no text of a fault says what only we say, and none is left open.
+func TestFaults_AvoidJargon(t *testing.T) {
 	banned := []string{"node", "quorum", "raft", "shard", "replica", "term", "peer", "cluster", "device", "error", "{", "}", "%!"}
-	for code, f := range faultScenes() {
-		for _, x := range Build(f).Faults {
-			for _, text := range []string{x.What, x.Lost, x.Heals, x.Do, x.Help} {
+	for code, f := range faultScenarios() {
+		for _, x := range BuildReport(f).Faults {
+			for _, text := range []string{x.Description, x.DataLoss, x.SelfHealing, x.Action, x.Help} {
 				if text == "" || !strings.ContainsAny(text[len(text)-1:], ".!?”") {
 					t.Errorf("%s: %s: not a sentence: %q", code, x.Code, text)
 				}
@@ -307,77 +309,77 @@ func TestWordsForPeople(t *testing.T) {
 	}
 }
 
-// TestAStolenBoxIsToldOfForAMonth: a circle without it is safe all the same; and a box that
+// TestFaults_StolenBoxIsReportedForAMonth: a circle without it is safe all the same; and a box that
 // is only said to be stolen is not called gone.
-func TestAStolenBoxIsToldOfForAMonth(t *testing.T) {
-	f := whole(3)
-	f.Circle.Stolen = []Theft{{Box: "Quay", House: "Quay", Since: noon.Add(-29 * 24 * time.Hour)}}
-	r := Build(f)
-	if r.Safe != Yes || len(r.Faults) != 1 || !strings.HasPrefix(r.Faults[0].What, "Quay was marked as stolen on 14 Oct.") {
+func TestFaults_StolenBoxIsReportedForAMonth(t *testing.T) {
+	f := healthyFacts(3)
+	f.Circle.Thefts = []Theft{{Box: "Quay", House: "Quay", Since: testNoon.Add(-29 * 24 * time.Hour)}}
+	r := BuildReport(f)
+	if r.Safe != VerdictSafe || len(r.Faults) != 1 || !strings.HasPrefix(r.Faults[0].Description, "Quay was marked as stolen on 14 Oct.") {
 		t.Errorf("safe %s, faults %+v", r.Safe, r.Faults)
 	}
-	f.Now = noon.Add(24 * time.Hour)
-	if got := Build(f).Faults; len(got) != 0 {
+	f.Now = testNoon.Add(24 * time.Hour)
+	if got := BuildReport(f).Faults; len(got) != 0 {
 		t.Errorf("after a month: %+v", got)
 	}
-	f = whole(3)
-	f.Circle.Petitions = []Petition{{Box: "box 2", House: "Mill Lane", By: []string{"Ada"}, Stolen: true, Needs: 1, Since: noon}}
-	if what := Build(f).Faults[0].What; !strings.Contains(what, "Ada said that box 2 at Mill Lane was stolen. One more keeper") {
+	f = healthyFacts(3)
+	f.Circle.Petitions = []Petition{{Box: "box 2", House: "Mill Lane", SignedBy: []string{"Ada"}, Stolen: true, SignaturesNeeded: 1, Since: testNoon}}
+	if what := BuildReport(f).Faults[0].Description; !strings.Contains(what, "Ada said that box 2 at Mill Lane was stolen. One more keeper") {
 		t.Errorf("%q", what)
 	}
 }
 
-func TestAQuietCircleHasNoFaults(t *testing.T) {
-	if got := Build(whole(3)).Faults; len(got) != 0 {
+func TestFaults_NoneInHealthyCircle(t *testing.T) {
+	if got := BuildReport(healthyFacts(3)).Faults; len(got) != 0 {
 		t.Errorf("faults: %+v", got)
 	}
 }
 
-// TestFieldNames: scripts read these.
-func TestFieldNames(t *testing.T) {
-	b, err := json.MarshalIndent(Build(away(whole(3), 2)), "", "  ")
+// TestReport_JSONFieldNames: scripts read these.
+func TestReport_JSONFieldNames(t *testing.T) {
+	b, err := json.MarshalIndent(BuildReport(withOfflineBox(healthyFacts(3), 2)), "", "  ")
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "report.golden", string(b)+"\n")
+	checkGolden(t, "report.golden", string(b)+"\n")
 }
 
-func TestWhen(t *testing.T) {
+func TestFormatRelativeTime(t *testing.T) {
 	for _, tc := range []struct {
 		t    time.Time
 		want string
 	}{
-		{noon, "12:00"}, {noon.Add(-12 * time.Hour), "00:00"}, {noon.Add(-13 * time.Hour), "yesterday 23:00"},
-		{noon.AddDate(0, 0, -2), "Tuesday 12:00"}, {noon.AddDate(0, 0, -20), "23 Oct"}, {noon.AddDate(-1, 0, 0), "12 Nov 2025"},
+		{testNoon, "12:00"}, {testNoon.Add(-12 * time.Hour), "00:00"}, {testNoon.Add(-13 * time.Hour), "yesterday 23:00"},
+		{testNoon.AddDate(0, 0, -2), "Tuesday 12:00"}, {testNoon.AddDate(0, 0, -20), "23 Oct"}, {testNoon.AddDate(-1, 0, 0), "12 Nov 2025"},
 	} {
-		if got := When(tc.t, noon); got != tc.want {
+		if got := FormatRelativeTime(tc.t, testNoon); got != tc.want {
 			t.Errorf("%v: %q, want %q", tc.t, got, tc.want)
 		}
 	}
 }
 
-func TestBytes(t *testing.T) {
+func TestFormatBytes(t *testing.T) {
 	for n, want := range map[int64]string{0: "0 bytes", 1: "1 byte", 1500: "1.5 kB", 999_960: "1.0 MB", 32e9: "32 GB", 4_200_000_000: "4.2 GB"} {
-		if got := Bytes(n); got != want {
+		if got := FormatBytes(n); got != want {
 			t.Errorf("%d: %q, want %q", n, got, want)
 		}
 	}
 }
 
-func TestWatchReportsAndGivesMetrics(t *testing.T) {
-	c := newCircle(t)
-	w, err := New(Config{Box: boxID(1), Node: c, Now: func() time.Time { return noon }, Disk: func() (Disk, error) { return DiskOf(t.TempDir()) }})
+func TestMonitor_ServesReportAndMetrics(t *testing.T) {
+	c := newFakeNode(t)
+	m, err := New(Config{Box: boxID(1), Node: c, Now: func() time.Time { return testNoon }, Disk: func() (DiskSpace, error) { return ReadDiskSpace(t.TempDir()) }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := w.Report(t.Context())
-	if err != nil || r.Circle != "Riverside" || r.Box != "box 1" || r.House != "Oak Street" || r.Safe != NotYet {
+	r, err := m.Report(t.Context())
+	if err != nil || r.Circle != "Riverside" || r.Box != "box 1" || r.House != "Oak Street" || r.Safe != VerdictNotYetSafe {
 		t.Fatalf("report: %+v, %v", r, err)
 	}
-	answer := httptest.NewRecorder()
-	Metrics(w).ServeHTTP(answer, httptest.NewRequest("GET", "/metrics", nil))
+	recorder := httptest.NewRecorder()
+	MetricsHandler(m).ServeHTTP(recorder, httptest.NewRequest("GET", "/metrics", nil))
 	for _, want := range []string{"redhen_safe 0", `redhen_box_reached{box="box 1",house="Oak Street"} 1`, `redhen_fault{code="one-house",weight="care"} 1`, `redhen_fault{code="apart",weight="danger"} 0`} {
-		if !strings.Contains(answer.Body.String(), want) {
+		if !strings.Contains(recorder.Body.String(), want) {
 			t.Errorf("metrics lack %s", want)
 		}
 	}
@@ -386,20 +388,20 @@ func TestWatchReportsAndGivesMetrics(t *testing.T) {
 	}
 }
 
-// TestEitherKeeperAnswersForNeighbours: one "in another house" counts at both boxes.
-func TestEitherKeeperAnswersForNeighbours(t *testing.T) {
-	f := whole(2)
-	f.Near = []ident.BoxID{boxID(2)}
-	if got := f.Neighbours(); len(got) != 1 {
+// TestNeighbours_EitherKeeperCanConfirm: one "in another house" counts at both boxes.
+func TestNeighbours_EitherKeeperCanConfirm(t *testing.T) {
+	f := healthyFacts(2)
+	f.LANBoxes = []ident.BoxID{boxID(2)}
+	if got := f.UnconfirmedNeighbours(); len(got) != 1 {
 		t.Fatalf("%d neighbours without an answer", len(got))
 	}
 	for i := range f.Circle.Boxes {
-		f.Circle.Boxes[i].Elsewhere = nil
+		f.Circle.Boxes[i].InOtherHouses = nil
 		if f.Circle.Boxes[i].ID == boxID(2) {
-			f.Circle.Boxes[i].Elsewhere = []ident.BoxID{f.Self}
+			f.Circle.Boxes[i].InOtherHouses = []ident.BoxID{f.Self}
 		}
 	}
-	if got := f.Neighbours(); len(got) != 0 {
+	if got := f.UnconfirmedNeighbours(); len(got) != 0 {
 		t.Errorf("asked again: %v", got)
 	}
 }

@@ -7,13 +7,13 @@ import (
 
 // Tags of Exif 2.32, in TIFF 6.0.
 const (
-	tagTurn = 0x0112 // orientation
+	tagOrientation = 0x0112 // orientation
 
-	maxTags = 512
+	maxIFDEntries = 512
 )
 
-// orientationOf finds how a photo is turned, 1 for upright.
-func orientationOf(tiff []byte) (turn int) {
+// exifOrientation finds how a photo is turned, 1 for upright.
+func exifOrientation(tiff []byte) (orientation int) {
 	if len(tiff) < 8 {
 		return 1
 	}
@@ -21,18 +21,18 @@ func orientationOf(tiff []byte) (turn int) {
 	if bytes.HasPrefix(tiff, []byte("II")) {
 		order = binary.LittleEndian
 	}
-	main, _ := tags(tiff, order, order.Uint32(tiff[4:]))
-	if turn = int(main[tagTurn] >> 16); order == binary.LittleEndian {
-		turn = int(main[tagTurn] & 0xffff)
+	main, _ := readIFD(tiff, order, order.Uint32(tiff[4:]))
+	if orientation = int(main[tagOrientation] >> 16); order == binary.LittleEndian {
+		orientation = int(main[tagOrientation] & 0xffff)
 	}
-	if turn < 1 || turn > 8 {
+	if orientation < 1 || orientation > 8 {
 		return 1
 	}
-	return turn
+	return orientation
 }
 
-// exifOf is the Exif part of a JPEG, nil when it has none before its picture begins.
-func exifOf(b []byte) []byte {
+// extractJPEGExif is the Exif part of a JPEG, nil when it has none before its picture begins.
+func extractJPEGExif(b []byte) []byte {
 	if !bytes.HasPrefix(b, []byte("\xff\xd8")) {
 		return nil
 	}
@@ -49,24 +49,24 @@ func exifOf(b []byte) []byte {
 	return nil
 }
 
-// tags reads the entries of one directory whose value is a number, as their four bytes
+// readIFD reads the entries of one directory whose value is a number, as their four bytes
 // stand, and where the next directory is.
-func tags(tiff []byte, order binary.ByteOrder, at uint32) (list map[uint16]uint32, next uint32) {
-	if at == 0 || uint64(at)+2 > uint64(len(tiff)) {
+func readIFD(tiff []byte, order binary.ByteOrder, offset uint32) (values map[uint16]uint32, next uint32) {
+	if offset == 0 || uint64(offset)+2 > uint64(len(tiff)) {
 		return nil, 0
 	}
-	n := int(order.Uint16(tiff[at:]))
-	rest := tiff[at+2:]
-	if n > maxTags || len(rest) < 12*n {
+	n := int(order.Uint16(tiff[offset:]))
+	rest := tiff[offset+2:]
+	if n > maxIFDEntries || len(rest) < 12*n {
 		return nil, 0
 	}
-	list = map[uint16]uint32{}
+	values = map[uint16]uint32{}
 	for i := range n {
 		entry := rest[12*i:]
-		list[order.Uint16(entry)] = order.Uint32(entry[8:])
+		values[order.Uint16(entry)] = order.Uint32(entry[8:])
 	}
 	if rest = rest[12*n:]; len(rest) >= 4 {
 		next = order.Uint32(rest)
 	}
-	return list, next
+	return values, next
 }

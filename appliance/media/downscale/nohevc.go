@@ -9,7 +9,9 @@ import (
 	"redhen/appliance/media/resample"
 )
 
-// HEVC says whether this program decodes HEIC and films in HEVC.
-const HEVC = false
+// SupportsHEVC says whether this program decodes HEIC and films in HEVC.
+const SupportsHEVC = false
 
-func ofHEVC(*io.SectionReader, resample.Size) ([]byte, error) { return nil, errors.ErrUnsupported }
+func thumbnailFromHEVC(*io.SectionReader, resample.Size) ([]byte, error) {
+	return nil, errors.ErrUnsupported
+}

@@ -6,8 +6,8 @@ import (
 	"image"
 )
 
-// chunk returns the body of a part of a WebP (RFC 9649), nil if it has none.
-func chunk(b []byte, name string) []byte {
+// findWebPChunk returns the body of a part of a WebP (RFC 9649), nil if it has none.
+func findWebPChunk(b []byte, name string) []byte {
 	for b = b[min(12, len(b)):]; len(b) >= 8; {
 		n := int(min(uint64(binary.LittleEndian.Uint32(b[4:])), uint64(len(b)-8)))
 		if string(b[:4]) == name {
@@ -18,11 +18,11 @@ func chunk(b []byte, name string) []byte {
 	return nil
 }
 
-// stretch brings a lossy WebP into the full range: its black is 16 and its white 235, which
+// expandToFullRange brings a lossy WebP into the full range: its black is 16 and its white 235, which
 // the decoder does not tell.
-func stretch(img image.Image) {
-	if clear, ok := img.(*image.NYCbCrA); ok {
-		img = &clear.YCbCr
+func expandToFullRange(img image.Image) {
+	if withAlpha, ok := img.(*image.NYCbCrA); ok {
+		img = &withAlpha.YCbCr
 	}
 	p, ok := img.(*image.YCbCr)
 	if !ok {

@@ -9,22 +9,22 @@ import (
 // maxAtoms bounds every list: a photo of 200 megapixels has 800 tiles.
 const maxAtoms = 1 << 13
 
-// atoms goes through the names and bodies of what ISO 14496-12 calls boxes. It ends at one that is broken.
-func atoms(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
+// iterateAtoms goes through the names and bodies of what ISO 14496-12 calls boxes. It ends at one that is broken.
+func iterateAtoms(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 	return func(yield func(string, *io.SectionReader) bool) {
 		for at, i := int64(0), 0; i < maxAtoms; i++ {
 			var head [16]byte
 			n, _ := r.ReadAt(head[:], at)
-			f := &fields{b: head[:n]}
-			size, name := f.large(4), string(f.take(4))
+			f := &fieldReader{data: head[:n]}
+			size, name := f.readInt64(4), string(f.readBytes(4))
 			switch size {
 			case 0:
 				size = r.Size() - at
 			case 1:
-				size = f.large(8)
+				size = f.readInt64(8)
 			}
-			skip := int64(n - len(f.b))
-			if f.short || size < skip || size > r.Size()-at || !yield(name, io.NewSectionReader(r, at+skip, size-skip)) {
+			headerLen := int64(n - len(f.data))
+			if f.truncated || size < headerLen || size > r.Size()-at || !yield(name, io.NewSectionReader(r, at+headerLen, size-headerLen)) {
 				return
 			}
 			at += size
@@ -32,63 +32,63 @@ func atoms(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 	}
 }
 
-// find returns the body of the first atom along a path; an empty one if there is none.
-func find(r *io.SectionReader, path ...string) *io.SectionReader {
+// findAtom returns the body of the first atom along a path; an empty one if there is none.
+func findAtom(r *io.SectionReader, path ...string) *io.SectionReader {
 	if len(path) == 0 {
 		return r
 	}
-	for name, body := range atoms(r) {
+	for name, body := range iterateAtoms(r) {
 		if name == path[0] {
-			return find(body, path[1:]...)
+			return findAtom(body, path[1:]...)
 		}
 	}
 	return io.NewSectionReader(r, 0, 0)
 }
 
-// read returns the first bytes of a body, as many as can be read.
-func read(r *io.SectionReader, limit int64) *fields {
+// readPayload returns the first bytes of a body, as many as can be read.
+func readPayload(r *io.SectionReader, limit int64) *fieldReader {
 	b := make([]byte, min(r.Size(), limit))
 	n, _ := r.ReadAt(b, 0)
-	return &fields{b: b[:n]}
+	return &fieldReader{data: b[:n]}
 }
 
-// fields reads a body. Behind its end all is zero, and it is short.
-type fields struct {
-	b     []byte
-	short bool
+// fieldReader reads a body. Behind its end all is zero, and it is short.
+type fieldReader struct {
+	data      []byte
+	truncated bool
 }
 
-func (f *fields) take(n int) (b []byte) {
-	if n < 0 || n > len(f.b) {
-		f.b, f.short = nil, true
+func (f *fieldReader) readBytes(n int) (b []byte) {
+	if n < 0 || n > len(f.data) {
+		f.data, f.truncated = nil, true
 		return nil
 	}
-	b, f.b = f.b[:n], f.b[n:]
+	b, f.data = f.data[:n], f.data[n:]
 	return b
 }
 
-// large reads a number of n bytes, which is not negative.
-func (f *fields) large(n int) (v int64) {
-	for _, b := range f.take(n) {
+// readInt64 reads a number of n bytes, which is not negative.
+func (f *fieldReader) readInt64(n int) (v int64) {
+	for _, b := range f.readBytes(n) {
 		v = v<<8 | int64(b)
 	}
 	return v & (1<<62 - 1)
 }
 
-func (f *fields) number(n int) int { return int(f.large(n)) }
+func (f *fieldReader) readInt(n int) int { return int(f.readInt64(n)) }
 
-// full reads how a full box begins.
-func (f *fields) full() (version, flags int) { return f.number(1), f.number(3) }
+// readFullBoxHeader reads how a full box begins.
+func (f *fieldReader) readFullBoxHeader() (version, flags int) { return f.readInt(1), f.readInt(3) }
 
-// rest is what was not read yet, for the atoms in it.
-func (f *fields) rest() *io.SectionReader {
-	return io.NewSectionReader(bytes.NewReader(f.b), 0, int64(len(f.b)))
+// remaining is what was not read yet, for the atoms in it.
+func (f *fieldReader) remaining() *io.SectionReader {
+	return io.NewSectionReader(bytes.NewReader(f.data), 0, int64(len(f.data)))
 }
 
-// width is the bytes of a number that is twice as long in later versions.
-func width(short int, long bool) int {
-	if long {
-		return 2 * short
+// fieldWidth is the bytes of a number that is twice as long in later versions.
+func fieldWidth(baseWidth int, wide bool) int {
+	if wide {
+		return 2 * baseWidth
 	}
-	return short
+	return baseWidth
 }

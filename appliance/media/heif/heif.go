@@ -13,105 +13,105 @@ import (
 	"redhen/appliance/media/srgb"
 )
 
-// ErrNone says that a file is broken, or has no picture in HEVC.
-var ErrNone = errors.New("heif: no picture")
+// ErrNoPicture says that a file is broken, or has no picture in HEVC.
+var ErrNoPicture = errors.New("heif: no picture")
 
 const (
-	maxSide = 1 << 16
-	maxMeta = 2 << 20  // bytes that describe the pictures of a file
-	maxTile = 32 << 20 // bytes of a coded picture
+	maxDimension     = 1 << 16
+	maxMetadataBytes = 2 << 20  // bytes that describe the pictures of a file
+	maxTileBytes     = 32 << 20 // bytes of a coded picture
 )
 
 // Picture is a grid of tiles of one size, most often of one.
 type Picture struct {
-	// Shown is the part of the grid that is the picture. It is not empty.
-	Shown image.Rectangle
-	Turn  resample.Turn
-	// Colours is what the file says of them. Unless Signalled, only its Profile counts, and the tiles tell the rest.
-	Colours   srgb.Space
-	Signalled bool
+	// Crop is the part of the grid that is the picture. It is not empty.
+	Crop        image.Rectangle
+	Orientation resample.Orientation
+	// ColourSpace is what the file says of them. Unless Signalled, only its Profile counts, and the tiles tell the rest.
+	ColourSpace     srgb.ColorSpace
+	HasColourParams bool
 	// Tiles are in whole rows of Columns.
 	Tiles   []Tile
 	Columns int
-	// Small are small copies of it.
-	Small []*Picture
+	// Thumbnails are small copies of it.
+	Thumbnails []*Picture
 }
 
 // Tile is one coded picture.
 type Tile struct {
-	config []byte // hvcC
-	parts  []*io.SectionReader
+	decoderConfig []byte // hvcC
+	extents       []*io.SectionReader
 }
 
 // Open returns the main picture of a HEIC, or the first frame of a film.
 func Open(file *io.SectionReader) (*Picture, error) {
-	for name, body := range atoms(file) {
+	for name, body := range iterateAtoms(file) {
 		switch name {
 		case "meta":
-			if p, err := still(file, read(body, maxMeta)); err == nil {
+			if p, err := parseStillImage(file, readPayload(body, maxMetadataBytes)); err == nil {
 				return p, nil
 			}
 		case "moov":
-			return film(file, body)
+			return parseVideo(file, body)
 		}
 	}
-	return nil, ErrNone
+	return nil, ErrNoPicture
 }
 
-// Bytes is how many the tile has in its file.
-func (t Tile) Bytes() (n int64) {
-	for _, part := range t.parts {
-		n += min(part.Size(), maxTile+1)
+// Size is how many the tile has in its file.
+func (t Tile) Size() (n int64) {
+	for _, extent := range t.extents {
+		n += min(extent.Size(), maxTileBytes+1)
 	}
 	return n
 }
 
-// Units reads the NAL units of a tile, its parameter sets first (ISO 14496-15, 8.3).
-func (t Tile) Units() (units [][]byte, err error) {
-	if t.Bytes() > maxTile {
-		return nil, fmt.Errorf("%w: a tile of over %d MB", ErrNone, maxTile>>20)
+// ReadNALUnits reads the NAL units of a tile, its parameter sets first (ISO 14496-15, 8.3).
+func (t Tile) ReadNALUnits() (units [][]byte, err error) {
+	if t.Size() > maxTileBytes {
+		return nil, fmt.Errorf("%w: a tile of over %d MB", ErrNoPicture, maxTileBytes>>20)
 	}
-	data := make([]byte, t.Bytes())
+	data := make([]byte, t.Size())
 	rest := data
-	for _, part := range t.parts {
-		if n, err := part.ReadAt(rest[:part.Size()], 0); int64(n) < part.Size() {
+	for _, extent := range t.extents {
+		if n, err := extent.ReadAt(rest[:extent.Size()], 0); int64(n) < extent.Size() {
 			return nil, fmt.Errorf("read a tile: %w", err)
 		}
-		rest = rest[part.Size():]
+		rest = rest[extent.Size():]
 	}
-	f := &fields{b: t.config}
-	f.take(21)
-	lengthBytes := 1 + f.number(1)&3
-	for range f.number(1) {
-		f.take(1)
-		for n := f.number(2); n > 0 && !f.short; n-- {
-			units = append(units, f.take(f.number(2)))
+	f := &fieldReader{data: t.decoderConfig}
+	f.readBytes(21)
+	lengthBytes := 1 + f.readInt(1)&3
+	for range f.readInt(1) {
+		f.readBytes(1)
+		for n := f.readInt(2); n > 0 && !f.truncated; n-- {
+			units = append(units, f.readBytes(f.readInt(2)))
 		}
 	}
-	for f.b = data; len(f.b) > 0 && len(units) < maxAtoms; {
-		units = append(units, f.take(f.number(lengthBytes)))
+	for f.data = data; len(f.data) > 0 && len(units) < maxAtoms; {
+		units = append(units, f.readBytes(f.readInt(lengthBytes)))
 	}
-	if f.short {
-		return nil, fmt.Errorf("%w: a tile is cut off", ErrNone)
+	if f.truncated {
+		return nil, fmt.Errorf("%w: a tile is cut off", ErrNoPicture)
 	}
 	return units, nil
 }
 
-// colours reads a colr.
-func (p *Picture) colours(f *fields) {
-	switch kind := string(f.take(4)); kind {
+// parseColourInfo reads a colr.
+func (p *Picture) parseColourInfo(f *fieldReader) {
+	switch kind := string(f.readBytes(4)); kind {
 	case "nclx", "nclc":
-		p.Colours.Primaries, p.Colours.Transfer, p.Colours.Matrix = f.number(2), f.number(2), f.number(2)
-		p.Colours.Limited, p.Signalled = kind == "nclc" || f.number(1) < 0x80, true
+		p.ColourSpace.Primaries, p.ColourSpace.Transfer, p.ColourSpace.Matrix = f.readInt(2), f.readInt(2), f.readInt(2)
+		p.ColourSpace.LimitedRange, p.HasColourParams = kind == "nclc" || f.readInt(1) < 0x80, true
 	case "prof", "rICC":
-		p.Colours.Profile = f.b
+		p.ColourSpace.ICCProfile = f.data
 	}
 }
 
-// checked refuses a picture that cannot be.
-func (p *Picture) checked() (*Picture, error) {
-	if p.Shown.Empty() || !p.Shown.In(image.Rect(0, 0, maxSide, maxSide)) {
-		return nil, fmt.Errorf("%w: its size is %v", ErrNone, p.Shown)
+// validate refuses a picture that cannot be.
+func (p *Picture) validate() (*Picture, error) {
+	if p.Crop.Empty() || !p.Crop.In(image.Rect(0, 0, maxDimension, maxDimension)) {
+		return nil, fmt.Errorf("%w: its size is %v", ErrNoPicture, p.Crop)
 	}
 	return p, nil
 }

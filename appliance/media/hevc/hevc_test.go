@@ -14,15 +14,15 @@ import (
 	"testing"
 )
 
-func units(stream []byte) [][]byte { return bytes.Split(stream, []byte{0, 0, 1}) }
+func splitNALUnits(stream []byte) [][]byte { return bytes.Split(stream, []byte{0, 0, 1}) }
 
-// sum is what ffmpeg's format md5 says of a frame.
-func sum(p *Picture) string {
+// frameMD5 is what ffmpeg's format md5 says of a frame.
+func frameMD5(p *Picture) string {
 	var raw []byte
 	for _, plane := range p.Planes {
 		for y := range plane.Height {
 			for _, v := range plane.Pix[y*plane.Stride:][:plane.Width] {
-				if raw = append(raw, byte(v)); plane.Depth > 8 {
+				if raw = append(raw, byte(v)); plane.BitDepth > 8 {
 					raw = append(raw, byte(v>>8))
 				}
 			}
@@ -31,8 +31,8 @@ func sum(p *Picture) string {
 	return fmt.Sprintf("%x", md5.Sum(raw))
 }
 
-// samples returns the streams that testdata/make.sh made, by name; REDHEN_HEVC names a folder with others.
-func samples(t testing.TB) map[string][]byte {
+// loadTestStreams returns the streams that testdata/make.sh made, by name; REDHEN_HEVC names a folder with others.
+func loadTestStreams(t testing.TB) map[string][]byte {
 	t.Helper()
 	paths, _ := filepath.Glob(filepath.Join(cmp.Or(os.Getenv("REDHEN_HEVC"), "testdata"), "*.265"))
 	if len(paths) == 0 {
@@ -50,35 +50,35 @@ func samples(t testing.TB) map[string][]byte {
 }
 
 // The name of each stream has the beginning of the sum of what ffmpeg decodes.
-func TestEverySampleIsThatOfFFmpeg(t *testing.T) {
-	for name, b := range samples(t) {
-		p, err := Decode(units(b), 1<<28)
+func TestDecode_MatchesFFmpeg(t *testing.T) {
+	for name, b := range loadTestStreams(t) {
+		p, err := Decode(splitNALUnits(b), 1<<28)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
-		} else if got := sum(p)[:8]; !strings.Contains(name, got) {
+		} else if got := frameMD5(p)[:8]; !strings.Contains(name, got) {
 			t.Errorf("%s: got %s", name, got)
 		}
 	}
 }
 
-func TestWhatIsCutOffOrTooLargeIsRefused(t *testing.T) {
-	for name, b := range samples(t) {
-		if _, err := Decode(units(b[:len(b)*3/4]), 1<<28); !errors.Is(err, ErrBroken) {
+func TestDecode_RejectsTruncatedAndOversizedStreams(t *testing.T) {
+	for name, b := range loadTestStreams(t) {
+		if _, err := Decode(splitNALUnits(b[:len(b)*3/4]), 1<<28); !errors.Is(err, ErrMalformed) {
 			t.Errorf("most of %s: %v", name, err)
 		}
-		if _, err := Decode(units(b), 1000); !errors.Is(err, ErrTooLarge) {
+		if _, err := Decode(splitNALUnits(b), 1000); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%s in no memory: %v", name, err)
 		}
 	}
 }
 
 func FuzzDecode(f *testing.F) {
-	for _, b := range samples(f) {
+	for _, b := range loadTestStreams(f) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if p, err := Decode(units(b), 1<<18); err == nil {
-			sum(p) // all its rows are there
+		if p, err := Decode(splitNALUnits(b), 1<<18); err == nil {
+			frameMD5(p) // all its rows are there
 		}
 	})
 }

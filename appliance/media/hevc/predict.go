@@ -1,45 +1,45 @@
 package hevc
 
-// block is a square of one plane, in its samples.
-type block struct{ plane, x, y, size, mode int }
+// transformBlock is a square of one plane, in its samples.
+type transformBlock struct{ plane, x, y, log2Size, mode int }
 
-// rim is the samples around a block of n by n: up its left side from 2n below its top, the
+// referenceSamples is the samples around a block of n by n: up its left side from 2n below its top, the
 // corner at 2n, and 2n along its top.
-type rim [4*32 + 1]int32
+type referenceSamples [4*32 + 1]int32
 
-func (d *decoder) block(b block, coded bool) {
-	d.predict(b)
+func (d *decoder) reconstructBlock(b transformBlock, coded bool) {
+	d.predictIntra(b)
 	if coded {
-		d.residual(b)
+		d.decodeResidual(b)
 	}
 }
 
-// predict is 8.4.4.2.
-func (d *decoder) predict(b block) {
-	p, n := &d.planes[b.plane], 1<<b.size
-	var r rim
-	d.gather(&r, b)
-	far := min(abs(b.mode-modeVertical), abs(b.mode-modeHorizontal))
-	if (b.plane == 0 || d.sps.chroma == 3) && b.mode != modeDC && n > 4 && far > [3]int{7, 1, 0}[b.size-3] {
-		r.smooth(n, d.sps.strong && b.plane == 0 && n == 32, p.Depth)
+// predictIntra is 8.4.4.2.
+func (d *decoder) predictIntra(b transformBlock) {
+	p, n := &d.planes[b.plane], 1<<b.log2Size
+	var r referenceSamples
+	d.gatherReferenceSamples(&r, b)
+	modeDistance := min(abs(b.mode-modeVertical), abs(b.mode-modeHorizontal))
+	if (b.plane == 0 || d.sps.chromaFormat == 3) && b.mode != modeDC && n > 4 && modeDistance > [3]int{7, 1, 0}[b.log2Size-3] {
+		r.smooth(n, d.sps.strongIntraSmoothing && b.plane == 0 && n == 32, p.BitDepth)
 	}
-	out, soft := p.Pix[b.y*p.Stride+b.x:], b.plane == 0 && n < 32
+	out, filterEdges := p.Pix[b.y*p.Stride+b.x:], b.plane == 0 && n < 32
 	switch b.mode {
 	case modePlanar:
-		r.planar(out, p.Stride, b.size)
+		r.predictPlanar(out, p.Stride, b.log2Size)
 	case modeDC:
-		r.flat(out, p.Stride, b.size, soft)
+		r.predictDC(out, p.Stride, b.log2Size, filterEdges)
 	default:
-		r.angular(out, p, b, soft)
+		r.predictAngular(out, p, b, filterEdges)
 	}
 }
 
-// gather reads the rim; what is not there repeats what comes before it (8.4.4.2.2).
-func (d *decoder) gather(r *rim, b block) {
-	p, n := &d.planes[b.plane], 1<<b.size
+// gatherReferenceSamples reads the rim; what is not there repeats what comes before it (8.4.4.2.2).
+func (d *decoder) gatherReferenceSamples(r *referenceSamples, b transformBlock) {
+	p, n := &d.planes[b.plane], 1<<b.log2Size
 	filled := 0
-	take := func(i, count, x, y, step int) {
-		if x < 0 || y < 0 || x >= p.Width || y >= p.Height || d.cell(x<<p.ShiftX, y<<p.ShiftY).region != d.region {
+	copySamples := func(i, count, x, y, step int) {
+		if x < 0 || y < 0 || x >= p.Width || y >= p.Height || d.blockInfoAt(x<<p.ShiftX, y<<p.ShiftY).regionID != d.regionID {
 			return
 		}
 		for k := range count {
@@ -53,13 +53,13 @@ func (d *decoder) gather(r *rim, b block) {
 		filled = i + count
 	}
 	for i, count := 0, 4>>p.ShiftY; i < 2*n; i += count {
-		take(i, count, b.x-1, b.y+2*n-1-i, -p.Stride)
+		copySamples(i, count, b.x-1, b.y+2*n-1-i, -p.Stride)
 	}
-	take(2*n, 1, b.x-1, b.y-1, 0)
+	copySamples(2*n, 1, b.x-1, b.y-1, 0)
 	for i, count := 0, 4>>p.ShiftX; i < 2*n; i += count {
-		take(2*n+1+i, count, b.x+i, b.y-1, 1)
+		copySamples(2*n+1+i, count, b.x+i, b.y-1, 1)
 	}
-	last := int32(1) << (p.Depth - 1)
+	last := int32(1) << (p.BitDepth - 1)
 	if filled > 0 {
 		last = r[filled-1]
 	}
@@ -69,7 +69,7 @@ func (d *decoder) gather(r *rim, b block) {
 }
 
 // smooth is 8.4.4.2.3.
-func (r *rim) smooth(n int, strong bool, depth int) {
+func (r *referenceSamples) smooth(n int, strong bool, depth int) {
 	straight := func(from int) bool { return abs(int(r[from]+r[from+64]-2*r[from+32])) < 1<<(depth-5) }
 	if strong && straight(0) && straight(64) {
 		for i := int32(1); i < 64; i++ {
@@ -84,8 +84,8 @@ func (r *rim) smooth(n int, strong bool, depth int) {
 	}
 }
 
-// planar is 8.4.4.2.4.
-func (r *rim) planar(out []uint16, stride, size int) {
+// predictPlanar is 8.4.4.2.4.
+func (r *referenceSamples) predictPlanar(out []uint16, stride, size int) {
 	n := 1 << size
 	above, right, below := r[2*n+1:][:n], r[3*n+1], r[n-1]
 	for y := range n {
@@ -98,8 +98,8 @@ func (r *rim) planar(out []uint16, stride, size int) {
 	}
 }
 
-// flat is 8.4.4.2.5.
-func (r *rim) flat(out []uint16, stride, size int, soft bool) {
+// predictDC is 8.4.4.2.5.
+func (r *referenceSamples) predictDC(out []uint16, stride, size int, filterEdges bool) {
 	n := 1 << size
 	mean := int32(n)
 	for i := range n {
@@ -112,7 +112,7 @@ func (r *rim) flat(out []uint16, stride, size int, soft bool) {
 	for y := 1; y < n; y++ {
 		copy(out[y*stride:], out[:n])
 	}
-	if !soft {
+	if !filterEdges {
 		return
 	}
 	out[0] = uint16((r[2*n-1] + 2*mean + r[2*n+1] + 2) >> 2)
@@ -122,34 +122,34 @@ func (r *rim) flat(out []uint16, stride, size int, soft bool) {
 	}
 }
 
-// angular is 8.4.4.2.6. Modes that look to the left are those that look up, mirrored.
-func (r *rim) angular(out []uint16, p *Plane, b block, soft bool) {
-	n, angle := 1<<b.size, angles[b.mode]
-	way, along, across := 1, 1, p.Stride
+// predictAngular is 8.4.4.2.6. Modes that look to the left are those that look up, mirrored.
+func (r *referenceSamples) predictAngular(out []uint16, p *Plane, b transformBlock, filterEdges bool) {
+	n, angle := 1<<b.log2Size, intraPredAngles[b.mode]
+	direction, along, across := 1, 1, p.Stride
 	if b.mode < 18 {
-		way, along, across = -1, p.Stride, 1
+		direction, along, across = -1, p.Stride, 1
 	}
-	var line [32 + 2*32 + 2]int32 // the corner is at 32
+	var ref [32 + 2*32 + 2]int32 // the corner is at 32
 	for i := range 2*n + 1 {
-		line[32+i] = r[2*n+way*i]
+		ref[32+i] = r[2*n+direction*i]
 	}
 	if reach := n * angle >> 5; reach < -1 {
-		inverse := (8192 - angle/2) / -angle
+		invAngle := (8192 - angle/2) / -angle
 		for i := 1; i < -reach; i++ {
-			line[32-i] = r[2*n-way*((i*inverse+128)>>8)]
+			ref[32-i] = r[2*n-direction*((i*invAngle+128)>>8)]
 		}
 	}
 	for j := range n {
-		from, part := line[33+(j+1)*angle>>5:][:n+1], int32((j+1)*angle&31)
+		from, fraction := ref[33+(j+1)*angle>>5:][:n+1], int32((j+1)*angle&31)
 		at, before := j*across, from[0]
 		for _, v := range from[1:] {
-			out[at] = uint16(before + (part*(v-before)+16)>>5)
+			out[at] = uint16(before + (fraction*(v-before)+16)>>5)
 			at, before = at+along, v
 		}
 	}
-	if soft && angle == 0 {
+	if filterEdges && angle == 0 {
 		for j := range n {
-			out[j*across] = uint16(clip(int(line[33]+(r[2*n-way*(j+1)]-r[2*n])>>1), 0, 1<<p.Depth-1))
+			out[j*across] = uint16(clip(int(ref[33]+(r[2*n-direction*(j+1)]-r[2*n])>>1), 0, 1<<p.BitDepth-1))
 		}
 	}
 }

@@ -2,197 +2,197 @@ package hevc
 
 import "slices"
 
-// coefficients is how far the reading of a block has come (7.3.8.11). They come in groups of
+// residualState is how far the reading of a block has come (7.3.8.11). They come in groups of
 // 4 by 4, from the last to the first.
-type coefficients struct {
-	block
-	order   int
-	chroma  int // 1 for Cb and Cr
-	coded   [9][9]bool
-	large   bool // the last group had a level above one
-	factor  int64
-	weights *weights
+type residualState struct {
+	transformBlock
+	scanOrder       int
+	isChroma        int // 1 for Cb and Cr
+	codedSubBlocks  [9][9]bool
+	prevHadGreater1 bool // the last group had a level above one
+	scaleFactor     int64
+	matrix          *scalingMatrix
 
-	count  int // of this group, that are not zero
-	places [16]int
-	levels [16]int
+	numSignificant int // of this group, that are not zero
+	scanPositions  [16]int
+	levels         [16]int
 }
 
-// residual reads what the prediction of a block lacks, and adds it.
-func (d *decoder) residual(b block) {
-	c := coefficients{block: b, order: d.orderOf(b), chroma: min(b.plane, 1)}
-	skip := d.pps.skips && !d.unit.lossless && b.size == 2 && d.flag(ctxSkip+c.chroma)
-	qp := d.qpOf(b.plane)
-	if c.factor = int64(levelScale[qp%6] << (qp / 6)); d.scaling != nil {
-		c.weights = &d.scaling[b.size-2][b.plane]
+// decodeResidual reads what the prediction of a block lacks, and adds it.
+func (d *decoder) decodeResidual(b transformBlock) {
+	c := residualState{transformBlock: b, scanOrder: d.scanOrderFor(b), isChroma: min(b.plane, 1)}
+	skip := d.pps.transformSkipEnabled && !d.cu.lossless && b.log2Size == 2 && d.decodeFlag(ctxTransformSkip+c.isChroma)
+	qp := d.planeQP(b.plane)
+	if c.scaleFactor = int64(levelScale[qp%6] << (qp / 6)); d.scalingLists != nil {
+		c.matrix = &d.scalingLists[b.log2Size-2][b.plane]
 	}
-	last, groups := d.lastPlace(&c), scans[b.size-2][c.order]
-	first := slices.Index(groups, place{last.x >> 2, last.y >> 2})
-	d.lastX, d.lastY = 0, 0
+	last, subBlocks := d.decodeLastPosition(&c), scanTables[b.log2Size-2][c.scanOrder]
+	first := slices.Index(subBlocks, scanPosition{last.x >> 2, last.y >> 2})
+	d.maxCoeffX, d.maxCoeffY = 0, 0
 	for i := first; i >= 0; i-- {
 		from := 15
-		if c.count = 0; i == first {
-			c.places[0], c.count = slices.Index(scans[2][c.order], place{last.x & 3, last.y & 3}), 1
-			from = c.places[0] - 1
+		if c.numSignificant = 0; i == first {
+			c.scanPositions[0], c.numSignificant = slices.Index(scanTables[2][c.scanOrder], scanPosition{last.x & 3, last.y & 3}), 1
+			from = c.scanPositions[0] - 1
 		}
-		if d.significant(&c, groups[i], from, 0 < i && i < first); c.count > 0 {
-			d.readLevels(&c, i == 0)
-			d.scale(&c, groups[i])
+		if d.decodeSignificanceMap(&c, subBlocks[i], from, 0 < i && i < first); c.numSignificant > 0 {
+			d.decodeLevels(&c, i == 0)
+			d.dequantize(&c, subBlocks[i])
 		}
 	}
-	d.transform(b, skip)
+	d.transformAndAdd(b, skip)
 }
 
-// orderOf is scanIdx (7.4.9.11).
-func (d *decoder) orderOf(b block) int {
+// scanOrderFor is scanIdx (7.4.9.11).
+func (d *decoder) scanOrderFor(b transformBlock) int {
 	switch {
-	case b.size > 3 || b.size == 3 && b.plane > 0 && d.sps.chroma != 3:
-		return diagonal
+	case b.log2Size > 3 || b.log2Size == 3 && b.plane > 0 && d.sps.chromaFormat != 3:
+		return scanDiagonal
 	case abs(b.mode-modeHorizontal) <= 4:
-		return byColumns
+		return scanVertical
 	case abs(b.mode-modeVertical) <= 4:
-		return byRows
+		return scanHorizontal
 	}
-	return diagonal
+	return scanDiagonal
 }
 
-// qpOf is the quantizer of a plane, from zero on (8.6.1).
-func (d *decoder) qpOf(plane int) int {
-	below := 6 * (d.planes[plane].Depth - 8)
+// planeQP is the quantizer of a plane, from zero on (8.6.1).
+func (d *decoder) planeQP(plane int) int {
+	bitDepthOffset := 6 * (d.planes[plane].BitDepth - 8)
 	if plane == 0 {
-		return d.qp + below
+		return d.qp + bitDepthOffset
 	}
-	return d.chromaQP(clip(d.qp+d.slice.chromaQP[plane-1], -below, 57)) + below
+	return d.mapChromaQP(clip(d.qp+d.header.chromaQPOffsets[plane-1], -bitDepthOffset, 57)) + bitDepthOffset
 }
 
-func (d *decoder) chromaQP(qp int) int {
+func (d *decoder) mapChromaQP(qp int) int {
 	switch {
-	case d.sps.chroma != 1 || qp < 30:
+	case d.sps.chromaFormat != 1 || qp < 30:
 		return min(qp, 51)
 	case qp > 43:
 		return qp - 6
 	}
-	return chromaQPs[qp-30]
+	return chromaQPTable[qp-30]
 }
 
-// lastPlace reads where the last coefficient is (9.3.4.2.3).
-func (d *decoder) lastPlace(c *coefficients) place {
-	offset, shift := 3*(c.size-2)+(c.size-1)>>2, (c.size+1)>>2
-	if c.chroma == 1 {
-		offset, shift = 15, c.size-2
+// decodeLastPosition reads where the last coefficient is (9.3.4.2.3).
+func (d *decoder) decodeLastPosition(c *residualState) scanPosition {
+	offset, shift := 3*(c.log2Size-2)+(c.log2Size-1)>>2, (c.log2Size+1)>>2
+	if c.isChroma == 1 {
+		offset, shift = 15, c.log2Size-2
 	}
 	var at [2]int
-	for i, context := range [2]int{ctxLastX, ctxLastY} {
-		for at[i] < 2*c.size-1 && d.flag(context+offset+at[i]>>shift) {
+	for i, context := range [2]int{ctxLastCoeffX, ctxLastCoeffY} {
+		for at[i] < 2*c.log2Size-1 && d.decodeFlag(context+offset+at[i]>>shift) {
 			at[i]++
 		}
 	}
 	for i, v := range at {
 		if v > 3 {
-			at[i] = (2+v&1)<<(v>>1-1) + d.plain(v>>1-1)
+			at[i] = (2+v&1)<<(v>>1-1) + d.decodeBypass(v>>1-1)
 		}
 	}
-	if c.order == byColumns {
-		return place{uint8(at[1]), uint8(at[0])}
+	if c.scanOrder == scanVertical {
+		return scanPosition{uint8(at[1]), uint8(at[0])}
 	}
-	return place{uint8(at[0]), uint8(at[1])}
+	return scanPosition{uint8(at[0]), uint8(at[1])}
 }
 
-// significant reads which places of a group are not zero. One in the middle first says whether any is.
-func (d *decoder) significant(c *coefficients, g place, from int, middle bool) {
-	around := one(c.coded[g.y][g.x+1]) + 2*one(c.coded[g.y+1][g.x])
-	if middle && !d.flag(ctxGroup+2*c.chroma+min(around, 1)) {
+// decodeSignificanceMap reads which places of a group are not zero. One in the middle first says whether any is.
+func (d *decoder) decodeSignificanceMap(c *residualState, g scanPosition, from int, middle bool) {
+	codedNeighbours := boolToInt(c.codedSubBlocks[g.y][g.x+1]) + 2*boolToInt(c.codedSubBlocks[g.y+1][g.x])
+	if middle && !d.decodeFlag(ctxCodedSubBlock+2*c.isChroma+min(codedNeighbours, 1)) {
 		return
 	}
-	c.coded[g.y][g.x] = true
-	corner := ctxSignificant + 27*c.chroma
-	base, table := corner, &significance[around]
+	c.codedSubBlocks[g.y][g.x] = true
+	dcContext := ctxSignificantCoeff + 27*c.isChroma
+	base, table := dcContext, &significanceContextMap[codedNeighbours]
 	switch {
-	case c.size == 2:
-		table = &significance[4]
-	case c.chroma == 1:
-		base += 9 + 3*one(c.size > 3)
-	case c.size == 3:
-		base += 9 + 6*one(c.order != diagonal) + 3*one(g != place{})
+	case c.log2Size == 2:
+		table = &significanceContextMap[4]
+	case c.isChroma == 1:
+		base += 9 + 3*boolToInt(c.log2Size > 3)
+	case c.log2Size == 3:
+		base += 9 + 6*boolToInt(c.scanOrder != scanDiagonal) + 3*boolToInt(g != scanPosition{})
 	default:
-		base += 21 + 3*one(g != place{})
+		base += 21 + 3*boolToInt(g != scanPosition{})
 	}
-	scan := scans[2][c.order]
+	scan := scanTables[2][c.scanOrder]
 	for n := from; n > 0; n-- {
-		c.places[c.count&15] = n
-		c.count += d.bit(base + int(table[(scan[n].y*4+scan[n].x)&15]))
+		c.scanPositions[c.numSignificant&15] = n
+		c.numSignificant += d.decodeBin(base + int(table[(scan[n].y*4+scan[n].x)&15]))
 	}
-	if g != (place{}) {
-		corner = base + int(table[0])
+	if g != (scanPosition{}) {
+		dcContext = base + int(table[0])
 	}
-	if from >= 0 && (middle && c.count == 0 || d.flag(corner)) {
-		c.places[c.count] = 0
-		c.count++
+	if from >= 0 && (middle && c.numSignificant == 0 || d.decodeFlag(dcContext)) {
+		c.scanPositions[c.numSignificant] = 0
+		c.numSignificant++
 	}
 }
 
-// readLevels reads the values of a group's coefficients, with their signs.
-func (d *decoder) readLevels(c *coefficients, corner bool) {
-	firstLarge := d.smallLevels(c, corner)
-	hidden := d.pps.hiddenSigns && !d.unit.lossless && c.places[0]-c.places[c.count-1] > 3
-	signs := d.plain(c.count-one(hidden)) << one(hidden)
+// decodeLevels reads the values of a group's coefficients, with their signs.
+func (d *decoder) decodeLevels(c *residualState, isDCSubBlock bool) {
+	firstGreater1 := d.decodeGreaterFlags(c, isDCSubBlock)
+	hidden := d.pps.signHidingEnabled && !d.cu.lossless && c.scanPositions[0]-c.scanPositions[c.numSignificant-1] > 3
+	signs := d.decodeBypass(c.numSignificant-boolToInt(hidden)) << boolToInt(hidden)
 	rice, sum := 0, 0
-	for i, level := range c.levels[:c.count] {
-		if i >= 8 || level == 2+one(i == firstLarge) {
-			if level += d.remainder(rice); level > 3<<rice {
+	for i, level := range c.levels[:c.numSignificant] {
+		if i >= 8 || level == 2+boolToInt(i == firstGreater1) {
+			if level += d.decodeLevelRemainder(rice); level > 3<<rice {
 				rice = min(rice+1, 4)
 			}
 		}
-		if sum += level; hidden && i == c.count-1 {
+		if sum += level; hidden && i == c.numSignificant-1 {
 			signs |= sum & 1
 		}
-		c.levels[i] = level * (1 - 2*(signs>>(c.count-1-i)&1))
+		c.levels[i] = level * (1 - 2*(signs>>(c.numSignificant-1-i)&1))
 	}
 }
 
-// smallLevels reads which of the first eight are above one, and if the first such is above
+// decodeGreaterFlags reads which of the first eight are above one, and if the first such is above
 // two; it returns which that is (9.3.4.2.6).
-func (d *decoder) smallLevels(c *coefficients, corner bool) (firstLarge int) {
-	set := 2*one(!corner && c.chroma == 0) + one(c.large) + 4*c.chroma
-	firstLarge = -1
-	for i := range c.count {
+func (d *decoder) decodeGreaterFlags(c *residualState, isDCSubBlock bool) (firstGreater1 int) {
+	set := 2*boolToInt(!isDCSubBlock && c.isChroma == 0) + boolToInt(c.prevHadGreater1) + 4*c.isChroma
+	firstGreater1 = -1
+	for i := range c.numSignificant {
 		if c.levels[i] = 1; i >= 8 {
 			continue
 		}
-		if d.flag(ctxAboveOne + 4*set + min(i+1, 3)*one(firstLarge < 0)) {
-			if c.levels[i] = 2; firstLarge < 0 {
-				firstLarge = i
+		if d.decodeFlag(ctxLevelGreater1 + 4*set + min(i+1, 3)*boolToInt(firstGreater1 < 0)) {
+			if c.levels[i] = 2; firstGreater1 < 0 {
+				firstGreater1 = i
 			}
 		}
 	}
-	if c.large = firstLarge >= 0; c.large {
-		c.levels[firstLarge] += d.bit(ctxAboveTwo + set)
+	if c.prevHadGreater1 = firstGreater1 >= 0; c.prevHadGreater1 {
+		c.levels[firstGreater1] += d.decodeBin(ctxLevelGreater2 + set)
 	}
-	return firstLarge
+	return firstGreater1
 }
 
-// remainder is coeff_abs_level_remaining (9.3.3.11).
-func (d *decoder) remainder(rice int) int {
-	n := d.ones(22) // 16 bits need no more
+// decodeLevelRemainder is coeff_abs_level_remaining (9.3.3.11).
+func (d *decoder) decodeLevelRemainder(rice int) int {
+	n := d.decodeBypassUnary(22) // 16 bits need no more
 	if n <= 3 {
-		return n<<rice + d.plain(rice)
+		return n<<rice + d.decodeBypass(rice)
 	}
-	return (1<<(n-3)+2)<<rice + d.plain(n-3+rice)
+	return (1<<(n-3)+2)<<rice + d.decodeBypass(n-3+rice)
 }
 
-// scale puts the coefficients of a group into their block (8.6.3).
-func (d *decoder) scale(c *coefficients, g place) {
-	shift, scan := uint(d.planes[c.plane].Depth+c.size-5)&63, scans[2][c.order]
-	for i, level := range c.levels[:c.count] {
-		at := scan[c.places[i]]
+// dequantize puts the coefficients of a group into their block (8.6.3).
+func (d *decoder) dequantize(c *residualState, g scanPosition) {
+	shift, scan := uint(d.planes[c.plane].BitDepth+c.log2Size-5)&63, scanTables[2][c.scanOrder]
+	for i, level := range c.levels[:c.numSignificant] {
+		at := scan[c.scanPositions[i]]
 		x, y, v := int(g.x*4+at.x), int(g.y*4+at.y), int64(level)
-		if weight := 16; !d.unit.lossless {
-			if c.weights != nil {
-				weight = c.weights.at(x, y, c.size)
+		if weight := 16; !d.cu.lossless {
+			if c.matrix != nil {
+				weight = c.matrix.weightAt(x, y, c.log2Size)
 			}
-			v = (v*int64(weight)*c.factor + 1<<shift>>1) >> shift
+			v = (v*int64(weight)*c.scaleFactor + 1<<shift>>1) >> shift
 		}
-		d.levels[y*32+x] = int32(min(max(v, -32768), 32767))
-		d.lastX, d.lastY = max(d.lastX, x), max(d.lastY, y)
+		d.coeffs[y*32+x] = int32(min(max(v, -32768), 32767))
+		d.maxCoeffX, d.maxCoeffY = max(d.maxCoeffX, x), max(d.maxCoeffY, y)
 	}
 }

@@ -2,146 +2,148 @@ package hevc
 
 import "fmt"
 
-const typeIntra = 2
+const sliceTypeIntra = 2
 
-// slice is the header of a slice (7.3.6.1); its dependent segments share it.
-type slice struct {
-	qp       int
-	chromaQP [2]int
-	offsets  [2]bool // for luma and chroma
-	filter   filter
+// sliceHeader is the header of a slice (7.3.6.1); its dependent segments share it.
+type sliceHeader struct {
+	qp              int
+	chromaQPOffsets [2]int
+	saoEnabled      [2]bool // for luma and chroma
+	deblocking      deblockParams
 }
 
-// segment decodes a slice segment, from behind the ID of its parameters.
-func (d *decoder) segment(r *reader, kind int, first bool) error {
-	dependent := !first && d.pps.dependents && r.flag()
-	r.need(first || r.index(len(d.trees)) == d.order[d.next])
+// decodeSliceSegment decodes a slice segment, from behind the ID of its parameters.
+func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) error {
+	dependent := !first && d.pps.dependentSlicesEnabled && r.readFlag()
+	r.require(first || r.readIndex(len(d.ctbs)) == d.ctbOrder[d.nextCTB])
 	if !dependent {
-		if r.skip(d.pps.extraBits); r.upTo(2) != typeIntra && !r.bad {
+		if r.skipBits(d.pps.extraSliceHeaderBits); r.readUE(2) != sliceTypeIntra && !r.invalid {
 			return fmt.Errorf("%w: a picture that needs others", ErrUnsupported)
 		}
-		d.slice = d.parseSlice(r, kind)
+		d.header = d.parseSliceHeader(r, nalType)
 	}
-	if d.pps.tiles || d.pps.waves { // where their bytes begin shows by itself
-		if n := r.upTo(len(d.trees)); n > 0 {
-			r.skip(n * (1 + r.upTo(31)))
+	if d.pps.tilesEnabled || d.pps.wavefrontEnabled { // where their bytes begin shows by itself
+		if n := r.readUE(len(d.ctbs)); n > 0 {
+			r.skipBits(n * (1 + r.readUE(31)))
 		}
 	}
-	if d.pps.extension {
-		r.skip(8 * r.upTo(256))
+	if d.pps.hasSliceHeaderExtension {
+		r.skipBits(8 * r.readUE(256))
 	}
-	if r.need(r.flag()); r.bad {
-		return fmt.Errorf("%w: header of a slice", ErrBroken)
+	if r.require(r.readFlag()); r.invalid {
+		return fmt.Errorf("%w: header of a slice", ErrMalformed)
 	}
-	d.start(r.b[(r.at+7)/8:])
-	return d.segmentData(!dependent)
+	d.startCABAC(r.data[(r.bitPos+7)/8:])
+	return d.decodeSegmentData(!dependent)
 }
 
-func (d *decoder) parseSlice(r *reader, kind int) *slice {
+func (d *decoder) parseSliceHeader(r *bitReader, nalType int) *sliceHeader {
 	p := d.pps
-	s := &slice{chromaQP: p.chromaQP, filter: p.filter}
-	r.skip(p.outputBits)
-	if kind != unitIDR && kind != unitIDRAlone {
-		d.sps.skipReferences(r)
+	s := &sliceHeader{chromaQPOffsets: p.chromaQPOffsets, deblocking: p.deblocking}
+	r.skipBits(p.outputFlagBits)
+	if nalType != nalIDRWithLeading && nalType != nalIDRNoLeading {
+		d.sps.skipReferencePictures(r)
 	}
-	if d.sps.offsets {
-		s.offsets = [2]bool{r.flag(), d.sps.chroma != 0 && r.flag()}
+	if d.sps.saoEnabled {
+		s.saoEnabled = [2]bool{r.readFlag(), d.sps.chromaFormat != 0 && r.readFlag()}
 	}
-	s.qp = p.qp + r.within(128)
-	r.need(-6*(d.sps.depth[0]-8) <= s.qp && s.qp <= 51)
-	if p.sliceChromaQP {
-		s.chromaQP[0] += r.within(12)
-		s.chromaQP[1] += r.within(12)
+	s.qp = p.initQP + r.readSE(128)
+	r.require(-6*(d.sps.bitDepth[0]-8) <= s.qp && s.qp <= 51)
+	if p.hasSliceChromaQPOffsets {
+		s.chromaQPOffsets[0] += r.readSE(12)
+		s.chromaQPOffsets[1] += r.readSE(12)
 	}
-	if p.sliceFilter && r.flag() {
-		s.filter.parse(r)
+	if p.deblockOverrideEnabled && r.readFlag() {
+		s.deblocking.parse(r)
 	}
-	if s.filter.acrossSlices && (s.offsets[0] || s.offsets[1] || !s.filter.off) {
-		s.filter.acrossSlices = r.flag()
+	if s.deblocking.filterAcrossSlices && (s.saoEnabled[0] || s.saoEnabled[1] || !s.deblocking.disabled) {
+		s.deblocking.filterAcrossSlices = r.readFlag()
 	}
 	return s
 }
 
-// skipReferences skips which pictures are kept for later ones.
-func (s *sequence) skipReferences(r *reader) {
-	if r.skip(s.orderBits); r.flag() {
-		r.index(len(s.references))
+// skipReferencePictures skips which pictures are kept for later ones.
+func (s *sequenceParamSet) skipReferencePictures(r *bitReader) {
+	if r.skipBits(s.picOrderCountBits); r.readFlag() {
+		r.readIndex(len(s.shortTermRefSets))
 	} else {
-		s.parseReferenceSet(r, true)
+		s.parseShortTermRefSet(r, true)
 	}
-	if s.longTerm {
+	if s.hasLongTermRefs {
 		known := 0
-		if s.longTerms > 0 {
-			known = r.upTo(32)
+		if s.numLongTermRefs > 0 {
+			known = r.readUE(32)
 		}
-		for i := range known + r.upTo(32) {
+		for i := range known + r.readUE(32) {
 			if i < known {
-				r.index(s.longTerms)
+				r.readIndex(s.numLongTermRefs)
 			} else {
-				r.skip(s.orderBits + 1)
+				r.skipBits(s.picOrderCountBits + 1)
 			}
-			r.skipNumbers(r.bits(1))
+			r.skipExpGolomb(r.readBits(1))
 		}
 	}
-	r.skip(one(s.temporalGuess))
+	r.skipBits(boolToInt(s.temporalMVPEnabled))
 }
 
-// segmentData is 7.3.8.1; fresh says that a slice begins.
-func (d *decoder) segmentData(fresh bool) error {
-	for ; ; fresh = false {
-		at := d.order[d.next]
-		if fresh || d.beginsTile() {
-			if d.region++; d.region == 0 {
+// decodeSegmentData is 7.3.8.1; fresh says that a slice begins.
+func (d *decoder) decodeSegmentData(newSlice bool) error {
+	for ; ; newSlice = false {
+		at := d.ctbOrder[d.nextCTB]
+		if newSlice || d.isTileStart() {
+			if d.regionID++; d.regionID == 0 {
 				return fmt.Errorf("%w: so many slices", ErrUnsupported)
 			}
-			d.ctx.reset(d.slice.qp)
-			d.qp = d.slice.qp
-		} else if d.beginsWave() {
-			d.joinWave(at)
+			d.models.reset(d.header.qp)
+			d.qp = d.header.qp
+		} else if d.isWavefrontRowStart() {
+			d.startWavefrontRow(at)
 		}
-		d.codingTree(at)
-		d.next++
-		last := d.ends()
-		if d.used() > len(d.b) || !last && d.next == len(d.order) {
-			return fmt.Errorf("%w: a slice does not end", ErrBroken)
+		d.decodeCodingTreeUnit(at)
+		d.nextCTB++
+		last := d.decodeTerminate()
+		if d.bytesConsumed() > len(d.data) || !last && d.nextCTB == len(d.ctbOrder) {
+			return fmt.Errorf("%w: a slice does not end", ErrMalformed)
 		}
 		if last {
 			return nil
 		}
-		if d.beginsTile() || d.beginsWave() {
-			if !d.ends() {
-				return fmt.Errorf("%w: a row does not end", ErrBroken)
+		if d.isTileStart() || d.isWavefrontRowStart() {
+			if !d.decodeTerminate() {
+				return fmt.Errorf("%w: a row does not end", ErrMalformed)
 			}
-			d.start(d.rest())
+			d.startCABAC(d.remainingBytes())
 		}
 	}
 }
 
-func (d *decoder) beginsTile() bool {
-	return d.trees[d.order[d.next]].tile != d.trees[d.order[d.next-1]].tile
+func (d *decoder) isTileStart() bool {
+	return d.ctbs[d.ctbOrder[d.nextCTB]].tileIndex != d.ctbs[d.ctbOrder[d.nextCTB-1]].tileIndex
 }
 
-func (d *decoder) beginsWave() bool { return d.pps.waves && d.trees[d.order[d.next]].column == 0 }
+func (d *decoder) isWavefrontRowStart() bool {
+	return d.pps.wavefrontEnabled && d.ctbs[d.ctbOrder[d.nextCTB]].column == 0
+}
 
-// joinWave begins a row that is not the first of its tile (9.3.1).
-func (d *decoder) joinWave(at int) {
-	d.qp = d.slice.qp
-	if second := &d.trees[at-d.columns+1]; second.column == 1 && second.region == d.region {
-		d.ctx = d.above
+// startWavefrontRow begins a row that is not the first of its tile (9.3.1).
+func (d *decoder) startWavefrontRow(at int) {
+	d.qp = d.header.qp
+	if second := &d.ctbs[at-d.widthInCTBs+1]; second.column == 1 && second.regionID == d.regionID {
+		d.models = d.wavefrontModels
 	} else {
-		d.ctx.reset(d.slice.qp)
+		d.models.reset(d.header.qp)
 	}
 }
 
-// codingTree is 7.3.8.2.
-func (d *decoder) codingTree(at int) {
-	t := &d.trees[at]
-	t.slice, t.region = d.slice, d.region
-	d.hasLeft = t.column > 0 && d.trees[at-1].region == d.region
-	d.hasAbove = at >= d.columns && d.trees[at-d.columns].region == d.region
-	d.parseOffsets(at)
-	d.quadtree(at%d.columns<<d.sps.ctb, at/d.columns<<d.sps.ctb, d.sps.ctb)
+// decodeCodingTreeUnit is 7.3.8.2.
+func (d *decoder) decodeCodingTreeUnit(at int) {
+	t := &d.ctbs[at]
+	t.header, t.regionID = d.header, d.regionID
+	d.leftCTBAvailable = t.column > 0 && d.ctbs[at-1].regionID == d.regionID
+	d.aboveCTBAvailable = at >= d.widthInCTBs && d.ctbs[at-d.widthInCTBs].regionID == d.regionID
+	d.parseSAO(at)
+	d.decodeQuadtree(at%d.widthInCTBs<<d.sps.log2CTBSize, at/d.widthInCTBs<<d.sps.log2CTBSize, d.sps.log2CTBSize)
 	if t.column == 1 {
-		d.above = d.ctx
+		d.wavefrontModels = d.models
 	}
 }

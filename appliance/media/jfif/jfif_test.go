@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// samples are the files that ../hevc/testdata/make.sh made, by name.
-func samples(t testing.TB) map[string][]byte {
+// loadSamples are the files that ../hevc/testdata/make.sh made, by name.
+func loadSamples(t testing.TB) map[string][]byte {
 	t.Helper()
 	paths, _ := filepath.Glob("testdata/*.jpg")
 	if len(paths) == 0 {
@@ -29,8 +29,8 @@ func samples(t testing.TB) map[string][]byte {
 	return all
 }
 
-// decode returns the rows of each plane, and how far apart the samples of Y are.
-func decode(b []byte, scale float64, memory int) (planes [3][][]byte, step int, err error) {
+// decodePlanes returns the rows of each plane, and how far apart the samples of Y are.
+func decodePlanes(b []byte, scale float64, memory int) (planes [3][][]byte, step int, err error) {
 	p, err := Open(bytes.NewReader(b))
 	if err != nil {
 		return planes, 0, err
@@ -44,8 +44,8 @@ func decode(b []byte, scale float64, memory int) (planes [3][][]byte, step int, 
 	return planes, step, err
 }
 
-// distance is how far rows are, on average, from the means of step by step samples in 5 by 3 blocks of a plane.
-func distance(rows [][]byte, step int, pix []byte, stride int) (sum float64) {
+// meanAbsError is how far rows are, on average, from the means of step by step samples in 5 by 3 blocks of a plane.
+func meanAbsError(rows [][]byte, step int, pix []byte, stride int) (sum float64) {
 	for y := range 24 / step {
 		for x := range 40 / step {
 			mean := 0.0
@@ -58,8 +58,8 @@ func distance(rows [][]byte, step int, pix []byte, stride int) (sum float64) {
 	return sum / float64(24/step*40/step)
 }
 
-func TestEverySizeIsTheMeanOfWhatGoDecodes(t *testing.T) {
-	for name, b := range samples(t) {
+func TestDecode_MatchesStandardLibraryAtEveryScale(t *testing.T) {
+	for name, b := range loadSamples(t) {
 		img, err := jpeg.Decode(bytes.NewReader(b))
 		if err != nil {
 			t.Fatal(name, err)
@@ -73,12 +73,12 @@ func TestEverySizeIsTheMeanOfWhatGoDecodes(t *testing.T) {
 			want, strides = [][]byte{img.Y, img.Cb, img.Cr}, []int{img.YStride, img.CStride, img.CStride}
 		}
 		for step, limit := range map[int]float64{1: 0.1, 2: 4, 4: 4, 8: 0.6} { // in between, fine lines are cut off more cleanly than by a mean
-			got, gotStep, err := decode(b, 1/float64(step), 1<<20)
+			got, gotStep, err := decodePlanes(b, 1/float64(step), 1<<20)
 			if err != nil || gotStep != step {
 				t.Fatalf("%s by %d: by %d, %v", name, step, gotStep, err)
 			}
 			for i := range want {
-				if d := distance(got[i], step, want[i], strides[i]); d > limit {
+				if d := meanAbsError(got[i], step, want[i], strides[i]); d > limit {
 					t.Errorf("%s by %d: plane %d is off by %.2f", name, step, i, d)
 				}
 			}
@@ -86,34 +86,34 @@ func TestEverySizeIsTheMeanOfWhatGoDecodes(t *testing.T) {
 	}
 }
 
-func TestLittleMemoryMakesAProgressivePictureSmaller(t *testing.T) {
-	b := samples(t)["progressive.jpg"] // of 144 blocks
+func TestDecode_MemoryLimitShrinksProgressiveImage(t *testing.T) {
+	b := loadSamples(t)["progressive.jpg"] // of 144 blocks
 	for memory, want := range map[int]int{144 * 136: 1, 144*136 - 1: 2, 144 * 16: 4, 144 * 2: 8} {
-		if _, got, err := decode(b, 1, memory); got != want || err != nil {
+		if _, got, err := decodePlanes(b, 1, memory); got != want || err != nil {
 			t.Errorf("in %d bytes: by %d, want %d; %v", memory, got, want, err)
 		}
 	}
-	if _, _, err := decode(b, 1, 200); !errors.Is(err, ErrTooLarge) {
+	if _, _, err := decodePlanes(b, 1, 200); !errors.Is(err, ErrTooLarge) {
 		t.Error(err)
 	}
 }
 
-func TestWhatIsCutOffIsBroken(t *testing.T) {
-	for name, b := range samples(t) {
-		if _, _, err := decode(b[:len(b)-40], 1, 1<<20); !errors.Is(err, ErrBroken) {
+func TestDecode_RejectsTruncatedImage(t *testing.T) {
+	for name, b := range loadSamples(t) {
+		if _, _, err := decodePlanes(b[:len(b)-40], 1, 1<<20); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if _, _, err := decode(b[:len(b)-2], 1, 1<<20); err != nil {
+		if _, _, err := decodePlanes(b[:len(b)-2], 1, 1<<20); err != nil {
 			t.Errorf("%s without its last marker: %v", name, err)
 		}
 	}
 }
 
 func FuzzDecode(f *testing.F) {
-	for _, b := range samples(f) {
+	for _, b := range loadSamples(f) {
 		f.Add(b, uint8(len(b)))
 	}
 	f.Fuzz(func(t *testing.T, b []byte, scale uint8) {
-		decode(b, float64(scale)/255, 1<<16) // must return
+		decodePlanes(b, float64(scale)/255, 1<<16) // must return
 	})
 }

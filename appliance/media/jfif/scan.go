@@ -5,179 +5,179 @@ import (
 	"slices"
 )
 
-// scan is the header of one pass over the picture (B.2.3).
-type scan struct {
-	components []*component
-	from, to   int // the coefficients, in the zigzag
-	shift      int
-	refines    bool
+// scanHeader is the header of one pass over the picture (B.2.3).
+type scanHeader struct {
+	components                 []*component
+	spectralStart, spectralEnd int // the coefficients, in the zigzag
+	bitShift                   int
+	isRefinement               bool
 }
 
-func (p *Picture) parseScan() (s scan, err error) {
-	b := p.header
+func (p *Decoder) parseScanHeader() (s scanHeader, err error) {
+	b := p.nextScanHeader
 	if len(b) < 6 || len(b) != 4+2*int(b[0]) || int(b[0]) > len(p.components) {
-		return s, fmt.Errorf("%w: header of a scan", ErrBroken)
+		return s, fmt.Errorf("%w: header of a scan", ErrCorrupt)
 	}
 	for b = b[1:]; len(b) > 3; b = b[2:] {
 		i := slices.IndexFunc(p.components, func(c component) bool { return c.id == b[0] })
 		if i < 0 || b[1]&0xcc != 0 {
-			return s, fmt.Errorf("%w: component of a scan", ErrBroken)
+			return s, fmt.Errorf("%w: component of a scan", ErrCorrupt)
 		}
 		c := &p.components[i]
-		c.first, c.others, c.last = &p.tables[0][b[1]>>4], &p.tables[1][b[1]&15], 0
+		c.dcTable, c.acTable, c.prevDC = &p.huffmanTables[0][b[1]>>4], &p.huffmanTables[1][b[1]&15], 0
 		s.components = append(s.components, c)
 	}
-	if s.to = 63; p.progressive {
-		s.from, s.to, s.shift, s.refines = int(b[0]), int(b[1]), int(b[2]&15), b[2]>>4 != 0
-		if s.from > s.to || s.to > 63 || s.from == 0 && s.to != 0 {
-			return s, fmt.Errorf("%w: band of a scan", ErrBroken)
+	if s.spectralEnd = 63; p.progressive {
+		s.spectralStart, s.spectralEnd, s.bitShift, s.isRefinement = int(b[0]), int(b[1]), int(b[2]&15), b[2]>>4 != 0
+		if s.spectralStart > s.spectralEnd || s.spectralEnd > 63 || s.spectralStart == 0 && s.spectralEnd != 0 {
+			return s, fmt.Errorf("%w: band of a scan", ErrCorrupt)
 		}
 	}
 	return s, nil
 }
 
-// read reads a scan (A.2); done is called after each row of its MCUs.
-func (p *Picture) read(s scan, done func()) error {
-	columns, rows := p.columns, p.rows
+// readScan reads a scan (A.2); done is called after each row of its MCUs.
+func (p *Decoder) readScan(s scanHeader, rowDone func()) error {
+	columns, rows := p.mcuColumns, p.mcuRows
 	if c := s.components[0]; len(s.components) == 1 {
-		columns, rows = ceil(p.Width*c.h, 8*p.maxH), ceil(p.Height*c.v, 8*p.maxV)
+		columns, rows = ceilDiv(p.Width*c.hSampling, 8*p.maxHSampling), ceilDiv(p.Height*c.vSampling, 8*p.maxVSampling)
 	}
-	p.emptyRun = 0
+	p.eobRun = 0
 	for y := range rows {
 		for x := range columns {
-			if n := y*columns + x; p.interval > 0 && n > 0 && n%p.interval == 0 {
-				p.restart(&s)
+			if n := y*columns + x; p.restartInterval > 0 && n > 0 && n%p.restartInterval == 0 {
+				p.handleRestartMarker(&s)
 			}
 			p.readMCU(&s, x, y)
 		}
-		if p.in.broken() {
-			return fmt.Errorf("%w: in row %d of %d", ErrBroken, y, rows)
+		if p.in.isCorrupt() {
+			return fmt.Errorf("%w: in row %d of %d", ErrCorrupt, y, rows)
 		}
-		done()
+		rowDone()
 	}
 	return nil
 }
 
-func (p *Picture) restart(s *scan) {
-	p.in.bad = p.in.broken() || p.in.nextMarker()&^7 != markRestart
-	p.emptyRun = 0
+func (p *Decoder) handleRestartMarker(s *scanHeader) {
+	p.in.invalidCode = p.in.isCorrupt() || p.in.nextMarker()&^7 != markerRestart
+	p.eobRun = 0
 	for _, c := range s.components {
-		c.last = 0
+		c.prevDC = 0
 	}
 }
 
-func (p *Picture) readMCU(s *scan, x, y int) {
+func (p *Decoder) readMCU(s *scanHeader, x, y int) {
 	if len(s.components) == 1 {
 		p.readBlock(s, s.components[0], x, y)
 		return
 	}
 	for _, c := range s.components {
-		for j := range c.v {
-			for i := range c.h {
-				p.readBlock(s, c, x*c.h+i, y*c.v+j)
+		for j := range c.vSampling {
+			for i := range c.hSampling {
+				p.readBlock(s, c, x*c.hSampling+i, y*c.vSampling+j)
 			}
 		}
 	}
 }
 
-func (p *Picture) readBlock(s *scan, c *component, x, y int) {
-	n := y*p.columns*c.h + x
-	if len(c.kept) == c.v*p.columns*c.h*p.side*p.side { // only one row of MCUs is kept
-		n = y%c.v*p.columns*c.h + x
+func (p *Decoder) readBlock(s *scanHeader, c *component, x, y int) {
+	n := y*p.mcuColumns*c.hSampling + x
+	if len(c.coeffs) == c.vSampling*p.mcuColumns*c.hSampling*p.blockSize*p.blockSize { // only one row of MCUs is kept
+		n = y%c.vSampling*p.mcuColumns*c.hSampling + x
 	}
-	b := block{kept: c.kept[n*p.side*p.side:][:p.side*p.side]}
-	if s.from == 0 {
-		p.readFirst(s, c, b.kept)
+	b := coeffBlock{coeffs: c.coeffs[n*p.blockSize*p.blockSize:][:p.blockSize*p.blockSize]}
+	if s.spectralStart == 0 {
+		p.readDC(s, c, b.coeffs)
 	}
-	if s.to == 0 {
+	if s.spectralEnd == 0 {
 		return
 	}
 	if p.progressive {
-		b.set = c.set[n]
+		b.nonzeroMask = c.nonzeroMasks[n]
 	}
-	if s.refines {
-		p.refine(s, c.others, &b)
+	if s.isRefinement {
+		p.refineAC(s, c.acTable, &b)
 	} else {
-		p.readOthers(s, c.others, &b)
+		p.readAC(s, c.acTable, &b)
 	}
 	if p.progressive {
-		c.set[n] = b.set
+		c.nonzeroMasks[n] = b.nonzeroMask
 	}
 }
 
-// block is the coefficients that are kept of 8 by 8 samples, and a bit for each of all that is not zero.
-type block struct {
-	kept []int16
-	set  uint64
+// coeffBlock is the coefficients that are kept of 8 by 8 samples, and a bit for each of all that is not zero.
+type coeffBlock struct {
+	coeffs      []int16
+	nonzeroMask uint64
 }
 
-// readFirst is F.2.2.1 and G.1.2.1.
-func (p *Picture) readFirst(s *scan, c *component, kept []int16) {
-	if !s.refines {
-		_, size := p.in.symbol(c.first)
-		c.last += p.in.signed(size)
-		kept[0] = int16(c.last << s.shift)
-	} else if p.in.bit() {
-		kept[0] |= 1 << s.shift
+// readDC is F.2.2.1 and G.1.2.1.
+func (p *Decoder) readDC(s *scanHeader, c *component, coeffs []int16) {
+	if !s.isRefinement {
+		_, size := p.in.readSymbol(c.dcTable)
+		c.prevDC += p.in.readSigned(size)
+		coeffs[0] = int16(c.prevDC << s.bitShift)
+	} else if p.in.readBit() {
+		coeffs[0] |= 1 << s.bitShift
 	}
 }
 
-// readOthers is F.2.2.2 and G.1.2.2.
-func (p *Picture) readOthers(s *scan, h *huffman, b *block) {
-	if p.emptyRun > 0 {
-		p.emptyRun--
+// readAC is F.2.2.2 and G.1.2.2.
+func (p *Decoder) readAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
+	if p.eobRun > 0 {
+		p.eobRun--
 		return
 	}
-	for k := max(s.from, 1); k <= s.to; k++ {
-		run, size := p.in.symbol(h)
+	for k := max(s.spectralStart, 1); k <= s.spectralEnd; k++ {
+		run, size := p.in.readSymbol(h)
 		if size == 0 && run < 15 {
-			p.emptyRun = 1<<run - 1 + p.in.take(run)
+			p.eobRun = 1<<run - 1 + p.in.readBits(run)
 			return
 		}
 		if k += run; size > 0 {
-			p.put(b, k&63, p.in.signed(size)<<(s.shift&15))
+			p.setCoefficient(b, k&63, p.in.readSigned(size)<<(s.bitShift&15))
 		}
 	}
 }
 
-func (p *Picture) put(b *block, k, v int) {
-	b.set |= 1 << k
-	if slot := p.slots[k]; slot >= 0 {
-		b.kept[slot] = int16(v)
+func (p *Decoder) setCoefficient(b *coeffBlock, k, v int) {
+	b.nonzeroMask |= 1 << k
+	if slot := p.coeffIndex[k]; slot >= 0 {
+		b.coeffs[slot] = int16(v)
 	}
 }
 
-// refine is G.1.2.3.
-func (p *Picture) refine(s *scan, h *huffman, b *block) {
-	k := s.from
-	for ; p.emptyRun == 0 && k <= s.to; k++ {
-		run, size := p.in.symbol(h)
+// refineAC is G.1.2.3.
+func (p *Decoder) refineAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
+	k := s.spectralStart
+	for ; p.eobRun == 0 && k <= s.spectralEnd; k++ {
+		run, size := p.in.readSymbol(h)
 		if size == 0 && run < 15 {
-			p.emptyRun = 1<<run + p.in.take(run)
+			p.eobRun = 1<<run + p.in.readBits(run)
 			break
 		}
-		v := p.in.signed(min(size, 1)) << s.shift
-		if k = p.passZeros(s, b, k, run); v != 0 && k <= s.to {
-			p.put(b, k, v)
+		v := p.in.readSigned(min(size, 1)) << s.bitShift
+		if k = p.skipZerosAndRefine(s, b, k, run); v != 0 && k <= s.spectralEnd {
+			p.setCoefficient(b, k, v)
 		}
 	}
-	if p.emptyRun > 0 {
-		p.emptyRun--
-		if b.set>>k != 0 {
-			p.passZeros(s, b, k, 64)
+	if p.eobRun > 0 {
+		p.eobRun--
+		if b.nonzeroMask>>k != 0 {
+			p.skipZerosAndRefine(s, b, k, 64)
 		}
 	}
 }
 
-// passZeros goes from k over so many zeros, to the next. Each other coefficient on the way gets one more bit.
-func (p *Picture) passZeros(s *scan, b *block, k, zeros int) int {
-	for ; k <= s.to; k++ {
-		if b.set>>(k&63)&1 == 0 {
+// skipZerosAndRefine goes from k over so many zeros, to the next. Each other coefficient on the way gets one more bit.
+func (p *Decoder) skipZerosAndRefine(s *scanHeader, b *coeffBlock, k, zeros int) int {
+	for ; k <= s.spectralEnd; k++ {
+		if b.nonzeroMask>>(k&63)&1 == 0 {
 			if zeros--; zeros < 0 {
 				break
 			}
-		} else if slot := p.slots[k&63]; p.in.bit() && slot >= 0 {
-			b.kept[slot] += (b.kept[slot]>>15 | 1) << s.shift
+		} else if slot := p.coeffIndex[k&63]; p.in.readBit() && slot >= 0 {
+			b.coeffs[slot] += (b.coeffs[slot]>>15 | 1) << s.bitShift
 		}
 	}
 	return k

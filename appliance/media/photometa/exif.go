@@ -8,136 +8,136 @@ import (
 
 // Tags of TIFF 6.0 and Exif 2.32.
 const (
-	tagWidth     = 0x0100
-	tagHeight    = 0x0101
-	tagTurn      = 0x0112
-	tagChanged   = 0x0132
-	tagOthers    = 0x014a // more directories: a raw file has its large picture in one
-	tagSmallAt   = 0x0201
-	tagSmallSize = 0x0202
-	tagExif      = 0x8769
-	tagOriginal  = 0x9003
-	tagDigitized = 0x9004
+	tagWidth             = 0x0100
+	tagHeight            = 0x0101
+	tagOrientation       = 0x0112
+	tagDateTimeModified  = 0x0132
+	tagSubIFDs           = 0x014a // more directories: a raw file has its large picture in one
+	tagThumbnailOffset   = 0x0201
+	tagThumbnailLength   = 0x0202
+	tagExifIFD           = 0x8769
+	tagDateTimeOriginal  = 0x9003
+	tagDateTimeDigitized = 0x9004
 
-	typeShort = 3
-	maxTags   = 1024
+	tiffTypeShort = 3
+	maxTagsPerIFD = 1024
 )
 
-// directory is a list of tags.
-type directory struct {
-	tiff    part
-	order   binary.ByteOrder
-	entries []byte // 12 bytes each
-	next    int64
+// tiffIFD is a list of tags.
+type tiffIFD struct {
+	tiffData      fileSection
+	byteOrder     binary.ByteOrder
+	entries       []byte // 12 bytes each
+	nextIFDOffset int64
 }
 
-// firstDirectory returns the one with which a TIFF begins, an empty one if it is none.
-func firstDirectory(p part) directory {
-	head := p.bytes(0, 8)
+// firstIFD returns the one with which a TIFF begins, an empty one if it is none.
+func firstIFD(p fileSection) tiffIFD {
+	head := p.readBytes(0, 8)
 	if head == nil {
-		return directory{}
+		return tiffIFD{}
 	}
-	d := directory{tiff: p, order: be}
+	d := tiffIFD{tiffData: p, byteOrder: bigEndian}
 	if head[0] == 'I' {
-		d.order = le
+		d.byteOrder = littleEndian
 	}
-	return d.other(int64(d.order.Uint32(head[4:])))
+	return d.ifdAt(int64(d.byteOrder.Uint32(head[4:])))
 }
 
-// other returns another directory of the same TIFF.
-func (d directory) other(at int64) directory {
-	o := directory{tiff: d.tiff, order: d.order}
+// ifdAt returns another directory of the same TIFF.
+func (d tiffIFD) ifdAt(at int64) tiffIFD {
+	o := tiffIFD{tiffData: d.tiffData, byteOrder: d.byteOrder}
 	if at < 8 {
 		return o
 	}
-	count := d.tiff.bytes(at, 2)
+	count := d.tiffData.readBytes(at, 2)
 	if count == nil {
 		return o
 	}
-	n := 12 * min(int64(d.order.Uint16(count)), maxTags)
-	o.entries = d.tiff.bytes(at+2, n)
-	if next := d.tiff.bytes(at+2+n, 4); next != nil {
-		o.next = int64(d.order.Uint32(next))
+	n := 12 * min(int64(d.byteOrder.Uint16(count)), maxTagsPerIFD)
+	o.entries = d.tiffData.readBytes(at+2, n)
+	if next := d.tiffData.readBytes(at+2+n, 4); next != nil {
+		o.nextIFDOffset = int64(d.byteOrder.Uint32(next))
 	}
 	return o
 }
 
-// entry returns the number that a tag has, or where its values are, and how many; zeros for none.
-func (d directory) entry(tag uint16) (value, count int64) {
+// lookupTag returns the number that a tag has, or where its values are, and how many; zeros for none.
+func (d tiffIFD) lookupTag(tag uint16) (value, count int64) {
 	for e := d.entries; len(e) >= 12; e = e[12:] {
-		if d.order.Uint16(e) != tag {
+		if d.byteOrder.Uint16(e) != tag {
 			continue
 		}
-		if count = int64(d.order.Uint32(e[4:])); d.order.Uint16(e[2:]) == typeShort {
-			return int64(d.order.Uint16(e[8:])), count
+		if count = int64(d.byteOrder.Uint32(e[4:])); d.byteOrder.Uint16(e[2:]) == tiffTypeShort {
+			return int64(d.byteOrder.Uint16(e[8:])), count
 		}
-		return int64(d.order.Uint32(e[8:])), count
+		return int64(d.byteOrder.Uint32(e[8:])), count
 	}
 	return 0, 0
 }
 
-func (d directory) number(tag uint16) int64 {
-	v, _ := d.entry(tag)
+func (d tiffIFD) intTag(tag uint16) int64 {
+	v, _ := d.lookupTag(tag)
 	return v
 }
 
-func (d directory) date(tag uint16) time.Time {
-	at, n := d.entry(tag)
+func (d tiffIFD) dateTag(tag uint16) time.Time {
+	at, n := d.lookupTag(tag)
 	if n < 19 {
 		return time.Time{}
 	}
-	return clock(string(d.tiff.bytes(at, 19)))
+	return parseDateTime(string(d.tiffData.readBytes(at, 19)))
 }
 
-// clock reads a date and time of 19 letters, whatever stands between its numbers.
-func clock(text string) time.Time {
+// parseDateTime reads a date and time of 19 letters, whatever stands between its numbers.
+func parseDateTime(text string) time.Time {
 	if len(text) < 19 {
 		return time.Time{}
 	}
 	digits := strings.Join([]string{text[:4], text[5:7], text[8:10], text[11:13], text[14:16], text[17:19]}, "")
-	if t, err := time.Parse("20060102150405", digits); err == nil && likely(t) {
+	if t, err := time.Parse("20060102150405", digits); err == nil && isPlausibleDate(t) {
 		return t
 	}
 	return time.Time{}
 }
 
-// exif takes date, turn and small picture, and returns the first directory.
-func (f *Facts) exif(p part) directory {
-	if string(p.bytes(0, 6)) == "Exif\x00\x00" {
-		p = p.from(6)
+// parseExif takes date, turn and small picture, and returns the first directory.
+func (f *Metadata) parseExif(p fileSection) tiffIFD {
+	if string(p.readBytes(0, 6)) == "Exif\x00\x00" {
+		p = p.sliceFrom(6)
 	}
-	main := firstDirectory(p)
-	inner := main.other(main.number(tagExif))
-	for _, t := range []time.Time{main.date(tagChanged), inner.date(tagDigitized), main.date(tagOriginal), inner.date(tagOriginal)} {
+	main := firstIFD(p)
+	exifIFD := main.ifdAt(main.intTag(tagExifIFD))
+	for _, t := range []time.Time{main.dateTag(tagDateTimeModified), exifIFD.dateTag(tagDateTimeDigitized), main.dateTag(tagDateTimeOriginal), exifIFD.dateTag(tagDateTimeOriginal)} {
 		if !t.IsZero() {
-			f.When = t
+			f.TakenAt = t
 		}
 	}
-	if turn := main.number(tagTurn); 1 <= turn && turn <= 8 {
-		f.Turn = int(turn)
+	if orientation := main.intTag(tagOrientation); 1 <= orientation && orientation <= 8 {
+		f.Orientation = int(orientation)
 	}
-	second := main.other(main.next)
-	if small := p.sub(second.number(tagSmallAt), second.number(tagSmallSize)); small.size > 0 {
-		f.Small = Span{small.at, small.size}
+	second := main.ifdAt(main.nextIFDOffset)
+	if thumbnail := p.subsection(second.intTag(tagThumbnailOffset), second.intTag(tagThumbnailLength)); thumbnail.size > 0 {
+		f.Thumbnail = ByteRange{thumbnail.offset, thumbnail.size}
 	}
 	return main
 }
 
-// tiff takes the size of the largest picture in the file.
-func (f *Facts) tiff(p part) {
-	main := f.exif(p)
-	all := []directory{main}
-	if at, n := main.entry(tagOthers); n == 1 {
-		all = append(all, main.other(at))
+// parseTIFF takes the size of the largest picture in the file.
+func (f *Metadata) parseTIFF(p fileSection) {
+	main := f.parseExif(p)
+	all := []tiffIFD{main}
+	if at, n := main.lookupTag(tagSubIFDs); n == 1 {
+		all = append(all, main.ifdAt(at))
 	} else if n > 1 {
-		for list := p.bytes(at, 4*min(n, 8)); len(list) > 0; list = list[4:] {
-			all = append(all, main.other(int64(main.order.Uint32(list))))
+		for list := p.readBytes(at, 4*min(n, 8)); len(list) > 0; list = list[4:] {
+			all = append(all, main.ifdAt(int64(main.byteOrder.Uint32(list))))
 		}
 	}
 	for _, d := range all {
-		if w, h := d.number(tagWidth), d.number(tagHeight); w > int64(f.Width) && max(w, h) <= maxSide {
+		if w, h := d.intTag(tagWidth), d.intTag(tagHeight); w > int64(f.Width) && max(w, h) <= maxDimension {
 			f.Width, f.Height = int(w), int(h)
 		}
 	}
-	f.stand()
+	f.applyOrientation()
 }

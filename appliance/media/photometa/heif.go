@@ -1,89 +1,89 @@
 package photometa
 
-// heif takes the size of the main picture, and Exif from wherever it lies (ISO/IEC 23008-12).
+// parseHEIF takes the size of the main picture, and Exif from wherever it lies (ISO/IEC 23008-12).
 // The turn of Exif does not count here: the picture has one of its own.
-func (f *Facts) heif(file, meta part) {
-	if id, ok := exifItem(meta.box("iinf")); ok {
-		item := locate(file, meta, id)
-		skip := cursor(item.bytes(0, 4))
-		f.exif(item.from(4 + int64(skip.take(4))))
+func (f *Metadata) parseHEIF(file, meta fileSection) {
+	if id, ok := exifItemID(meta.findBox("iinf")); ok {
+		item := locateItem(file, meta, id)
+		skip := byteCursor(item.readBytes(0, 4))
+		f.parseExif(item.sliceFrom(4 + int64(skip.readUint(4))))
 	}
-	pitm := cursor(meta.box("pitm").all())
-	long := pitm.take(4)>>24 > 0
-	iprp := meta.box("iprp")
-	own, across := properties(iprp.box("ipma").all(), pitm.either(2, long)), false
+	pitm := byteCursor(meta.findBox("pitm").readAll())
+	long := pitm.readUint(4)>>24 > 0
+	iprp := meta.findBox("iprp")
+	indexes, transposed := itemPropertyIndexes(iprp.findBox("ipma").readAll(), pitm.readShortOrLong(2, long)), false
 	n := uint64(0)
-	for name, body := range iprp.box("ipco").boxes() {
-		if n++; !own[n] {
+	for name, body := range iprp.findBox("ipco").isoBoxes() {
+		if n++; !indexes[n] {
 			continue
 		}
-		switch c := cursor(body.bytes(0, min(body.size, 12))); name {
+		switch c := byteCursor(body.readBytes(0, min(body.size, 12))); name {
 		case "ispe":
-			c.take(4)
-			f.Width, f.Height = int(int32(c.take(4))), int(int32(c.take(4)))
+			c.readUint(4)
+			f.Width, f.Height = int(int32(c.readUint(4))), int(int32(c.readUint(4)))
 		case "irot":
-			across = c.take(1)&1 == 1
+			transposed = c.readUint(1)&1 == 1
 		}
 	}
-	if across {
+	if transposed {
 		f.Width, f.Height = f.Height, f.Width
 	}
 }
 
-// exifItem returns the number of the item that has Exif.
-func exifItem(iinf part) (id uint64, ok bool) {
-	head := cursor(iinf.bytes(0, 1))
-	for _, infe := range iinf.from(6 + 2*int64(min(head.take(1), 1))).boxes() {
-		c := cursor(infe.bytes(0, min(infe.size, 14)))
-		version := c.take(4) >> 24
-		id = c.either(2, version > 2)
-		if c.take(2); version >= 2 && len(c) >= 4 && string(c[:4]) == "Exif" {
+// exifItemID returns the number of the item that has Exif.
+func exifItemID(iinf fileSection) (id uint64, ok bool) {
+	head := byteCursor(iinf.readBytes(0, 1))
+	for _, infe := range iinf.sliceFrom(6 + 2*int64(min(head.readUint(1), 1))).isoBoxes() {
+		c := byteCursor(infe.readBytes(0, min(infe.size, 14)))
+		version := c.readUint(4) >> 24
+		id = c.readShortOrLong(2, version > 2)
+		if c.readUint(2); version >= 2 && len(c) >= 4 && string(c[:4]) == "Exif" {
 			return id, true
 		}
 	}
 	return 0, false
 }
 
-// locate returns the first extent of an item (ISO/IEC 14496-12, 8.11.3).
-func locate(file, meta part, id uint64) part {
-	c := cursor(meta.box("iloc").all())
-	version, sizes := c.take(4)>>24, int(c.take(2))
+// locateItem returns the first extent of an item (ISO/IEC 14496-12, 8.11.3).
+func locateItem(file, meta fileSection, id uint64) fileSection {
+	c := byteCursor(meta.findBox("iloc").readAll())
+	version, sizes := c.readUint(4)>>24, int(c.readUint(2))
 	offset, length, base, index, method := sizes>>12, sizes>>8&15, sizes>>4&15, 0, 0
 	if version > 0 {
 		index, method = sizes&15, 2
 	}
-	for n := c.either(2, version > 1); n > 0 && len(c) > 0 && length > 0; n-- {
-		item, in := c.either(2, version > 1), file
-		inMeta := c.take(method)&15 == 1
-		c.take(2)
-		from := c.take(base)
-		for extents := c.take(2); extents > 0 && len(c) > 0; extents-- {
-			c.take(index)
-			if at, size := c.take(offset), c.take(length); item == id {
+	for n := c.readShortOrLong(2, version > 1); n > 0 && len(c) > 0 && length > 0; n-- {
+		item, in := c.readShortOrLong(2, version > 1), file
+		inMeta := c.readUint(method)&15 == 1
+		c.readUint(2)
+		from := c.readUint(base)
+		for extents := c.readUint(2); extents > 0 && len(c) > 0; extents-- {
+			c.readUint(index)
+			if at, size := c.readUint(offset), c.readUint(length); item == id {
 				if inMeta {
-					in = meta.box("idat")
+					in = meta.findBox("idat")
 				}
-				return in.sub(int64(from+at), int64(size))
+				return in.subsection(int64(from+at), int64(size))
 			}
 		}
 	}
-	return file.sub(0, 0)
+	return file.subsection(0, 0)
 }
 
-// properties returns the numbers of an item's properties, which count from 1.
-func properties(c cursor, id uint64) map[uint64]bool {
-	head, own := c.take(4), map[uint64]bool{}
+// itemPropertyIndexes returns the numbers of an item's properties, which count from 1.
+func itemPropertyIndexes(c byteCursor, id uint64) map[uint64]bool {
+	head, indexes := c.readUint(4), map[uint64]bool{}
 	wide, mask := head&1 == 1, uint64(0x7f)
 	if wide {
 		mask = 0x7fff
 	}
-	for n := c.take(4); n > 0 && len(c) > 0; n-- {
-		item := c.either(2, head>>24 > 0)
-		for range c.take(1) {
-			if p := c.either(1, wide) & mask; item == id {
-				own[p] = true
+	for n := c.readUint(4); n > 0 && len(c) > 0; n-- {
+		item := c.readShortOrLong(2, head>>24 > 0)
+		for range c.readUint(1) {
+			if p := c.readShortOrLong(1, wide) & mask; item == id {
+				indexes[p] = true
 			}
 		}
 	}
-	return own
+	return indexes
 }

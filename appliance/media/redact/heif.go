@@ -2,151 +2,151 @@ package redact
 
 import "strings"
 
-// hasItems tells the box that has the pictures of a HEIC or AVIF from that of the same name in which a film is described.
-func (s *survey) hasItems(meta span) bool {
-	f := s.table(meta.from(4), "hdlr")
-	f.take(8)
-	return string(f.take(4)) == "pict"
+// isImageMetaBox tells the box that has the pictures of a HEIC or AVIF from that of the same name in which a film is described.
+func (s *analyzer) isImageMetaBox(meta byteSpan) bool {
+	f := s.readBoxFields(meta.sliceFrom(4), "hdlr")
+	f.readBytes(8)
+	return string(f.readBytes(4)) == "pict"
 }
 
-// items takes those of ISO 23008-12: pictures, Exif and XMP. One of another kind goes out as zeros,
+// parseHEIFItems takes those of ISO 23008-12: pictures, Exif and XMP. One of another kind goes out as zeros,
 // unless it is the picture that is shown.
-func (s *survey) items(all, meta span) bool {
+func (s *analyzer) parseHEIFItems(file, meta byteSpan) bool {
 	const properties = "ipma,hvcC,av1C,avcC,ispe,pixi,colr,irot,imir,clap,pasp,auxC,clli,mdcv,cclv,amve,rloc,lsel,a1op,a1lx,oinf,tols"
-	s.keep(span{meta.at, meta.at + 4})
-	meta = meta.from(4)
-	list, whole := s.boxes(meta)
+	s.keepSpan(byteSpan{meta.start, meta.start + 4})
+	meta = meta.sliceFrom(4)
+	list, complete := s.listBoxes(meta)
 	for _, b := range list {
-		switch s.open(b); {
-		case among(b.name, "hdlr,dinf,pitm,iinf,iref,iloc,grpl"):
-			s.keep(b.body)
-		case b.name == "iprp":
-			whole = s.sieve(b.body, properties, "ipco") && whole
-		case b.name != "idat":
-			s.free(b)
+		switch s.keepBoxHeader(b); {
+		case inList(b.boxType, "hdlr,dinf,pitm,iinf,iref,iloc,grpl"):
+			s.keepSpan(b.body)
+		case b.boxType == "iprp":
+			complete = s.filterBoxes(b.body, properties, "ipco") && complete
+		case b.boxType != "idat":
+			s.replaceWithFreeBox(b)
 		}
 	}
-	f := s.table(meta, "pitm")
-	shown := f.number(2 + 2*int(min(f.number(4)>>24, 1)))
-	kinds, shows := s.kinds(meta), false
-	places, ok := s.places(all, meta)
-	previews := s.dropPreviews(meta)
-	for id, parts := range places {
+	f := s.readBoxFields(meta, "pitm")
+	primaryID := f.readInt(2 + 2*int(min(f.readInt(4)>>24, 1)))
+	kinds, hasPrimary := s.itemTypes(meta), false
+	extents, ok := s.itemExtents(file, meta)
+	previews := s.dropThumbnailItems(meta)
+	for id, parts := range extents {
 		if previews[id] {
 			continue
 		}
-		understood := s.try(func() bool { return s.item(kinds[id], parts) })
-		shows = shows || understood && id == shown
+		understood := s.tryParse(func() bool { return s.parseItem(kinds[id], parts) })
+		hasPrimary = hasPrimary || understood && id == primaryID
 	}
-	return whole && ok && shows
+	return complete && ok && hasPrimary
 }
 
-// dropPreviews returns the items that are thumbnails, or tiles of one. It renames their type and
+// dropThumbnailItems returns the items that are thumbnails, or tiles of one. It renames their type and
 // their references, so that viewers pass over them.
-func (s *survey) dropPreviews(meta span) map[int64]bool {
+func (s *analyzer) dropThumbnailItems(meta byteSpan) map[int64]bool {
 	const unknown = "skip"
-	refs, _ := s.find(meta, "iref")
-	width := 2 + 2*int(min((&fields{b: s.head(refs, 1)}).number(1), 1))
-	list, _ := s.boxes(refs.from(4))
+	refs, _ := s.findBox(meta, "iref")
+	width := 2 + 2*int(min((&fieldReader{remaining: s.peek(refs, 1)}).readInt(1), 1))
+	list, _ := s.listBoxes(refs.sliceFrom(4))
 	previews := map[int64]bool{}
 	for _, name := range []string{"thmb", "dimg"} {
 		for _, b := range list {
-			f := fields{b: s.all(b.body)}
-			switch from := f.number(width); {
-			case b.name == name && name == "thmb":
+			f := fieldReader{remaining: s.readAll(b.body)}
+			switch from := f.readInt(width); {
+			case b.boxType == name && name == "thmb":
 				previews[from] = true
-				s.write(b.whole.at+4, []byte(unknown))
-			case b.name == name && previews[from]:
-				for n := f.number(2); n > 0 && !f.short; n-- {
-					previews[f.number(width)] = true
+				s.addPatch(b.extent.start+4, []byte(unknown))
+			case b.boxType == name && previews[from]:
+				for n := f.readInt(2); n > 0 && !f.truncated; n-- {
+					previews[f.readInt(width)] = true
 				}
 			}
 		}
 	}
-	s.eachItem(meta, func(id, typeAt int64, _ string) {
+	s.forEachItem(meta, func(id, typeAt int64, _ string) {
 		if previews[id] {
-			s.write(typeAt, []byte(unknown))
+			s.addPatch(typeAt, []byte(unknown))
 		}
 	})
 	return previews
 }
 
-func (s *survey) item(kind string, parts []span) bool {
+func (s *analyzer) parseItem(kind string, parts []byteSpan) bool {
 	switch {
-	case among(kind, "hvc1,av01,avc1,grid,iden,iovl,tmap"):
+	case inList(kind, "hvc1,av01,avc1,grid,iden,iovl,tmap"):
 		for _, p := range parts {
-			s.keep(p)
+			s.keepSpan(p)
 		}
 		return true
 	case len(parts) != 1:
 		return false
 	case kind == "jpeg":
-		return s.photo(parts[0])
+		return s.parseJPEGWithTrailer(parts[0])
 	case kind == "xmp":
-		s.xmp(parts[0])
+		s.redactXMP(parts[0])
 		return true
 	case kind == "Exif":
-		f := fields{b: s.head(parts[0], 4)}
-		before := 4 + f.number(4)
-		s.keep(span{parts[0].at, parts[0].from(min(before, 10)).at})
-		return s.exif(parts[0].from(before))
+		f := fieldReader{remaining: s.peek(parts[0], 4)}
+		before := 4 + f.readInt(4)
+		s.keepSpan(byteSpan{parts[0].start, parts[0].sliceFrom(min(before, 10)).start})
+		return s.parseExif(parts[0].sliceFrom(before))
 	}
 	return false
 }
 
-// kinds returns those of the items, by their numbers.
-func (s *survey) kinds(meta span) map[int64]string {
+// itemTypes returns those of the items, by their numbers.
+func (s *analyzer) itemTypes(meta byteSpan) map[int64]string {
 	kinds := map[int64]string{}
-	s.eachItem(meta, func(id, _ int64, kind string) { kinds[id] = kind })
+	s.forEachItem(meta, func(id, _ int64, kind string) { kinds[id] = kind })
 	return kinds
 }
 
-// eachItem calls fn with the number of each item, where its type stands in the file, and its kind.
-func (s *survey) eachItem(meta span, fn func(id, typeAt int64, kind string)) {
-	info, _ := s.find(meta, "iinf")
-	version := fields{b: s.head(info, 1)}
-	list, _ := s.boxes(info.from(6 + 2*min(version.number(1), 1)))
+// forEachItem calls fn with the number of each item, where its type stands in the file, and its kind.
+func (s *analyzer) forEachItem(meta byteSpan, fn func(id, typeAt int64, kind string)) {
+	info, _ := s.findBox(meta, "iinf")
+	version := fieldReader{remaining: s.peek(info, 1)}
+	list, _ := s.listBoxes(info.sliceFrom(6 + 2*min(version.readInt(1), 1)))
 	for _, b := range list {
-		f := fields{b: s.head(b.body, 256)}
-		version := f.number(4) >> 24
-		if b.name != "infe" || version < 2 || version > 3 {
+		f := fieldReader{remaining: s.peek(b.body, 256)}
+		version := f.readInt(4) >> 24
+		if b.boxType != "infe" || version < 2 || version > 3 {
 			continue
 		}
-		id := f.number(int(2*version - 2))
-		f.take(2)
-		kind := string(f.take(4))
-		if kind == "mime" && strings.Contains(string(f.b), "application/rdf+xml") {
+		id := f.readInt(int(2*version - 2))
+		f.readBytes(2)
+		kind := string(f.readBytes(4))
+		if kind == "mime" && strings.Contains(string(f.remaining), "application/rdf+xml") {
 			kind = "xmp"
 		}
-		if !f.short {
-			fn(id, b.body.at+2*version+4, kind)
+		if !f.truncated {
+			fn(id, b.body.start+2*version+4, kind)
 		}
 	}
 }
 
-// places returns where the bytes of the items are (ISO 14496-12 §8.11.3).
-func (s *survey) places(all, meta span) (map[int64][]span, bool) {
-	inline, _ := s.find(meta, "idat")
-	f := s.table(meta, "iloc")
-	version, widths := f.number(4)>>24, int(f.number(2))
+// itemExtents returns where the bytes of the items are (ISO 14496-12 §8.11.3).
+func (s *analyzer) itemExtents(file, meta byteSpan) (map[int64][]byteSpan, bool) {
+	inline, _ := s.findBox(meta, "idat")
+	f := s.readBoxFields(meta, "iloc")
+	version, widths := f.readInt(4)>>24, int(f.readInt(2))
 	id, index := 2+2*int(min(version/2, 1)), widths&15*int(min(version, 1))
-	places := map[int64][]span{}
-	for n := f.number(id); n > 0 && !f.short; n-- {
-		item, method := f.number(id), f.number(2*int(min(version, 1)))&15
-		elsewhere, base := f.number(2) != 0, f.number(widths>>4&15)
-		within := all
+	extents := map[int64][]byteSpan{}
+	for n := f.readInt(id); n > 0 && !f.truncated; n-- {
+		item, method := f.readInt(id), f.readInt(2*int(min(version, 1)))&15
+		external, base := f.readInt(2) != 0, f.readInt(widths>>4&15)
+		within := file
 		if method == 1 {
 			within = inline
 		}
-		for k := f.number(2); k > 0 && s.spend(64); k-- {
-			f.take(index)
-			offset, size := base+f.number(widths>>12), f.number(widths>>8&15)
-			p, fits := within.part(offset, size)
-			if !fits || size == 0 || method > 1 || elsewhere {
+		for k := f.readInt(2); k > 0 && s.spendBudget(64); k-- {
+			f.readBytes(index)
+			offset, size := base+f.readInt(widths>>12), f.readInt(widths>>8&15)
+			p, fits := within.subspan(offset, size)
+			if !fits || size == 0 || method > 1 || external {
 				return nil, false
 			}
-			places[item] = append(places[item], p)
+			extents[item] = append(extents[item], p)
 		}
 	}
-	return places, !f.short
+	return extents, !f.truncated
 }

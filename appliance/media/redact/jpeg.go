@@ -7,109 +7,109 @@ import (
 
 // Markers of ITU T.81, table B.1.
 const (
-	jpegBegins = "\xff\xd8\xff"
+	jpegSignature = "\xff\xd8\xff"
 
-	markEnd   = 0xd9
-	markScan  = 0xda
-	markApp0  = 0xe0
-	markApp1  = 0xe1
-	markApp2  = 0xe2
-	markAdobe = 0xee
-	markIdle  = 0xef // APP15, which nobody reads
-	markWords = 0xfe
+	markerEndOfImage  = 0xd9
+	markerStartOfScan = 0xda
+	markerApp0        = 0xe0
+	markerApp1        = 0xe1
+	markerApp2        = 0xe2
+	markerAdobe       = 0xee
+	markerUnusedApp   = 0xef // APP15, which nobody reads
+	markerComment     = 0xfe
 )
 
-// maxBehind bounds the tries at what follows a JPEG.
-const maxBehind = 64
+// maxTrailerAttempts bounds the tries at what follows a JPEG.
+const maxTrailerAttempts = 64
 
-// photo is a JPEG and what phones put behind it: a gain map, which is a JPEG, and a short film. Other
+// parseJPEGWithTrailer is a JPEG and what phones put behind it: a gain map, which is a JPEG, and a short film. Other
 // pictures there go out as zeros: they are previews or unedited originals.
-func (s *survey) photo(all span) bool {
-	end, ok := s.jpeg(all)
-	for rest, tries := (span{end, all.end}), 0; ok && tries < maxBehind; tries++ {
-		if rest = s.nextFile(rest); rest.size() == 0 || s.try(func() bool { return s.iso(rest) }) {
+func (s *analyzer) parseJPEGWithTrailer(file byteSpan) bool {
+	end, ok := s.parseJPEG(file)
+	for rest, tries := (byteSpan{end, file.end}), 0; ok && tries < maxTrailerAttempts; tries++ {
+		if rest = s.findEmbeddedFile(rest); rest.size() == 0 || s.tryParse(func() bool { return s.parseISOBMFF(rest) }) {
 			break
 		}
-		end = rest.at + 1
-		s.try(func() bool {
-			after, is := s.jpeg(rest)
+		end = rest.start + 1
+		s.tryParse(func() bool {
+			after, is := s.parseJPEG(rest)
 			if is {
 				end = after
 			}
-			return is && s.isGainMap(span{rest.at, after})
+			return is && s.isGainMap(byteSpan{rest.start, after})
 		})
-		rest.at = end
+		rest.start = end
 	}
 	return ok
 }
 
 // isGainMap reports whether a JPEG says that it is the gain map of an HDR photo, in the way of
 // Adobe and Google, of Apple, or of ISO 21496-1.
-func (s *survey) isGainMap(p span) bool {
-	head := s.head(p, 8<<10)
-	return slices.ContainsFunc([]string{"hdr-gain-map", "HDRGainMap", "urn:iso:std:iso:ts:21496:-1"}, func(mark string) bool {
-		return bytes.Contains(head, []byte(mark))
+func (s *analyzer) isGainMap(p byteSpan) bool {
+	head := s.peek(p, 8<<10)
+	return slices.ContainsFunc([]string{"hdr-gain-map", "HDRGainMap", "urn:iso:std:iso:ts:21496:-1"}, func(marker string) bool {
+		return bytes.Contains(head, []byte(marker))
 	})
 }
 
-// nextFile returns what is left of a part from where a JPEG or a film may begin.
-func (s *survey) nextFile(p span) span {
+// findEmbeddedFile returns what is left of a part from where a JPEG or a film may begin.
+func (s *analyzer) findEmbeddedFile(p byteSpan) byteSpan {
 	for p.size() >= 8 {
-		b := s.head(p, window)
+		b := s.peek(p, readWindowSize)
 		if b == nil {
 			break
 		}
-		at := bytes.Index(b, []byte(jpegBegins))
-		if film := bytes.Index(b[4:], []byte("ftyp")); film >= 0 && (at < 0 || film < at) {
-			at = film
+		at := bytes.Index(b, []byte(jpegSignature))
+		if video := bytes.Index(b[4:], []byte("ftyp")); video >= 0 && (at < 0 || video < at) {
+			at = video
 		}
 		if at >= 0 {
-			return p.from(int64(at))
+			return p.sliceFrom(int64(at))
 		}
-		p = p.from(int64(len(b) - 7))
+		p = p.sliceFrom(int64(len(b) - 7))
 	}
-	return span{p.end, p.end}
+	return byteSpan{p.end, p.end}
 }
 
-// jpeg returns where the JPEG ends with which a part begins. One that breaks off in its pixels is taken.
-func (s *survey) jpeg(p span) (end int64, ok bool) {
-	if !s.begins(p, jpegBegins) {
+// parseJPEG returns where the JPEG ends with which a part begins. One that breaks off in its pixels is taken.
+func (s *analyzer) parseJPEG(p byteSpan) (end int64, ok bool) {
+	if !s.hasPrefix(p, jpegSignature) {
 		return 0, false
 	}
-	s.keep(span{p.at, p.at + 2})
+	s.keepSpan(byteSpan{p.start, p.start + 2})
 	scanned := false
-	for p = p.from(2); p.size() >= 2; {
-		b := s.head(p, 4)
+	for p = p.sliceFrom(2); p.size() >= 2; {
+		b := s.peek(p, 4)
 		switch {
 		case len(b) < 2 || b[0] != 0xff:
 			return 0, false
 		case b[1] == 0xff:
-			s.keep(span{p.at, p.at + 1})
-			p = p.from(1)
+			s.keepSpan(byteSpan{p.start, p.start + 1})
+			p = p.sliceFrom(1)
 			continue
-		case b[1] == markEnd:
-			s.keep(span{p.at, p.at + 2})
-			return p.at + 2, scanned
+		case b[1] == markerEndOfImage:
+			s.keepSpan(byteSpan{p.start, p.start + 2})
+			return p.start + 2, scanned
 		case len(b) < 4:
 			return p.end, scanned
 		}
-		mark := b[1]
-		whole, fits := p.part(0, 2+int64(be.Uint16(b[2:])))
-		if !fits || whole.size() < 4 || !s.segment(mark, whole) {
+		marker := b[1]
+		extent, fits := p.subspan(0, 2+int64(bigEndian.Uint16(b[2:])))
+		if !fits || extent.size() < 4 || !s.parseJPEGSegment(marker, extent) {
 			return 0, false
 		}
-		if p.at = whole.end; mark == markScan {
-			p.at, scanned = s.pixels(p), true
+		if p.start = extent.end; marker == markerStartOfScan {
+			p.start, scanned = s.keepScanData(p), true
 		}
 	}
 	return p.end, scanned
 }
 
-// pixels keeps the coded data with which a part begins, and returns where the next marker is.
-func (s *survey) pixels(p span) (end int64) {
+// keepScanData keeps the coded data with which a part begins, and returns where the next marker is.
+func (s *analyzer) keepScanData(p byteSpan) (end int64) {
 	rest := p
 	for rest.size() >= 2 {
-		b := s.ahead(rest)
+		b := s.peekBuffered(rest)
 		if b == nil {
 			break
 		}
@@ -119,36 +119,36 @@ func (s *survey) pixels(p span) (end int64) {
 				break
 			}
 			if i += next; b[i+1] != 0 && b[i+1]&0xf8 != 0xd0 && b[i+1] != 0xff {
-				s.keep(span{p.at, rest.at + int64(i)})
-				return rest.at + int64(i)
+				s.keepSpan(byteSpan{p.start, rest.start + int64(i)})
+				return rest.start + int64(i)
 			}
 		}
-		rest = rest.from(int64(len(b) - 1))
+		rest = rest.sliceFrom(int64(len(b) - 1))
 	}
-	s.keep(p)
+	s.keepSpan(p)
 	return p.end
 }
 
-// segment takes one with its marker and length.
-func (s *survey) segment(mark byte, whole span) bool {
+// parseJPEGSegment takes one with its marker and length.
+func (s *analyzer) parseJPEGSegment(marker byte, extent byteSpan) bool {
 	const exif, xmp = "Exif\x00\x00", "http://ns.adobe.com/xap/1.0/\x00"
-	body := whole.from(4)
-	front := func(n int) { s.keep(span{whole.at, body.from(int64(n)).at}) }
+	body := extent.sliceFrom(4)
+	keepPrefix := func(n int) { s.keepSpan(byteSpan{extent.start, body.sliceFrom(int64(n)).start}) }
 	switch {
-	case mark >= 0xc0 && mark <= 0xcf, mark >= markScan && mark <= 0xdf:
-		s.keep(whole)
-	case mark == markApp0 && s.begins(body, "JFIF\x00"), mark == markAdobe && s.begins(body, "Adobe"):
-		front(12)
-	case mark == markApp1 && s.begins(body, exif) && s.exif(body.from(int64(len(exif)))):
-		front(len(exif))
-	case mark == markApp1 && s.begins(body, xmp):
-		front(len(xmp))
-		s.xmp(body.from(int64(len(xmp))))
-	case mark == markApp2 && (s.begins(body, "ICC_PROFILE\x00") || s.begins(body, "MPF\x00") || s.begins(body, "urn:iso:std:iso:ts:21496:-1\x00")):
-		s.keep(whole) // colours, where the pictures behind begin, and how bright they make this one
-	case mark >= markApp0 && mark <= markWords:
-		front(0)
-		s.write(whole.at+1, []byte{markIdle})
+	case marker >= 0xc0 && marker <= 0xcf, marker >= markerStartOfScan && marker <= 0xdf:
+		s.keepSpan(extent)
+	case marker == markerApp0 && s.hasPrefix(body, "JFIF\x00"), marker == markerAdobe && s.hasPrefix(body, "Adobe"):
+		keepPrefix(12)
+	case marker == markerApp1 && s.hasPrefix(body, exif) && s.parseExif(body.sliceFrom(int64(len(exif)))):
+		keepPrefix(len(exif))
+	case marker == markerApp1 && s.hasPrefix(body, xmp):
+		keepPrefix(len(xmp))
+		s.redactXMP(body.sliceFrom(int64(len(xmp))))
+	case marker == markerApp2 && (s.hasPrefix(body, "ICC_PROFILE\x00") || s.hasPrefix(body, "MPF\x00") || s.hasPrefix(body, "urn:iso:std:iso:ts:21496:-1\x00")):
+		s.keepSpan(extent) // colours, where the pictures behind begin, and how bright they make this one
+	case marker >= markerApp0 && marker <= markerComment:
+		keepPrefix(0)
+		s.addPatch(extent.start+1, []byte{markerUnusedApp})
 	default:
 		return false
 	}

@@ -9,82 +9,82 @@ import (
 	"strings"
 )
 
-// maxXMP is the most bytes of which anything goes out.
-const maxXMP = 1 << 20
+// maxXMPSize is the most bytes of which anything goes out.
+const maxXMPSize = 1 << 20
 
-var attribute = regexp.MustCompile(`([^\s=<>"']+)\s*=\s*("[^"]*"|'[^']*')`)
+var xmlAttributePattern = regexp.MustCompile(`([^\s=<>"']+)\s*=\s*("[^"]*"|'[^']*')`)
 
-// needed reports whether a property goes out: those by which a picture is bright, moves or is a panorama.
-func needed(name string) bool {
-	for _, begins := range []string{
+// isAllowedXMPProperty reports whether a property goes out: those by which a picture is bright, moves or is a panorama.
+func isAllowedXMPProperty(name string) bool {
+	for _, prefix := range []string{
 		"hdrgm:", "HDRGainMap:", "HDRToneMap:", "apdi:", "Container:", "Item:", "GContainer:", "GContainerItem:", "GPano:",
 		"GCamera:MotionPhoto", "GCamera:MicroVideo", "Camera:MotionPhoto", "tiff:Orientation", "xmp:CreateDate",
 	} {
-		if strings.HasPrefix(name, begins) {
+		if strings.HasPrefix(name, prefix) {
 			return true
 		}
 	}
 	return false
 }
 
-// xmp puts blanks for all properties but the needed ones, and for all of it if it is no XML.
-func (s *survey) xmp(p span) {
-	if p.size() > maxXMP {
+// redactXMP puts blanks for all properties but the needed ones, and for all of it if it is no XML.
+func (s *analyzer) redactXMP(p byteSpan) {
+	if p.size() > maxXMPSize {
 		return
 	}
-	text := s.all(p)
+	text := s.readAll(p)
 	out := bytes.Repeat([]byte{' '}, len(text))
-	if !sift(out, text) {
+	if !filterXMP(out, text) {
 		out = bytes.Repeat([]byte{' '}, len(text))
 	}
-	s.write(p.at, out)
+	s.addPatch(p.start, out)
 }
 
-// fate is what becomes of an element.
-type fate int
+// elementPolicy is what becomes of an element.
+type elementPolicy int
 
 const (
-	frame   fate = iota // its tags go out, but no text
-	goesOut             // with its text
-	stays               // with all that is in it
+	keepTagsOnly elementPolicy = iota // its tags go out, but no text
+	keepElement                       // with its text
+	dropElement                       // with all that is in it
 )
 
-func fateOf(name string, within fate) fate {
+func policyForElement(name string, parent elementPolicy) elementPolicy {
 	switch {
-	case within == stays:
-		return stays
-	case needed(name):
-		return goesOut
+	case parent == dropElement:
+		return dropElement
+	case isAllowedXMPProperty(name):
+		return keepElement
 	case strings.HasPrefix(name, "rdf:"), name == "x:xmpmeta":
-		return within
+		return parent
 	}
-	return stays
+	return dropElement
 }
 
-// sift copies what goes out of a text to the same places of out.
-func sift(out, text []byte) bool {
+// filterXMP copies what goes out of a text to the same places of out.
+func filterXMP(out, text []byte) bool {
 	d := xml.NewDecoder(bytes.NewReader(bytes.TrimRight(text, "\x00")))
-	open := []fate{frame}
+	stack := []elementPolicy{keepTagsOnly}
 	for {
 		at := d.InputOffset()
 		token, err := d.RawToken()
 		if err != nil {
-			return errors.Is(err, io.EOF) && len(open) == 1
+			return errors.Is(err, io.EOF) && len(stack) == 1
 		}
-		raw, now := text[at:d.InputOffset()], open[len(open)-1]
+		raw, current := text[at:d.InputOffset()], stack[len(stack)-1]
 		switch t := token.(type) {
 		case xml.StartElement:
-			if open = append(open, fateOf(t.Name.Space+":"+t.Name.Local, now)); open[len(open)-1] != stays {
-				copy(out[at:], attribute.ReplaceAllFunc(raw, siftAttribute))
+			if stack = append(stack, policyForElement(t.Name.Space+":"+t.Name.Local, current)); stack[len(stack)-1] != dropElement {
+				copy(out[at:], xmlAttributePattern.ReplaceAllFunc(raw, filterAttribute))
 			}
 		case xml.EndElement:
-			if open = open[:len(open)-1]; len(open) == 0 {
+			if stack = stack[:len(stack)-1]; len(stack) == 0 {
 				return false
-			} else if now != stays {
+			} else if current != dropElement {
 				copy(out[at:], raw)
 			}
 		case xml.CharData:
-			if now == goesOut {
+			if current == keepElement {
 				copy(out[at:], raw)
 			}
 		case xml.ProcInst:
@@ -95,9 +95,9 @@ func sift(out, text []byte) bool {
 	}
 }
 
-func siftAttribute(a []byte) []byte {
+func filterAttribute(a []byte) []byte {
 	name, value, _ := strings.Cut(string(a), "=")
-	if needed(name) || strings.HasPrefix(name, "xmlns:") || name == "rdf:parseType" || name == "rdf:about" && len(value) == 2 {
+	if isAllowedXMPProperty(name) || strings.HasPrefix(name, "xmlns:") || name == "rdf:parseType" || name == "rdf:about" && len(value) == 2 {
 		return a
 	}
 	return bytes.Repeat([]byte{' '}, len(a))

@@ -6,10 +6,10 @@ import (
 	"image/draw"
 )
 
-// Draw takes all of the picture at once. What is clear in it becomes white.
-func (f *Frame) Draw(img image.Image) {
+// DrawImage takes all of the picture at once. What is clear in it becomes white.
+func (f *Scaler) DrawImage(img image.Image) {
 	b := img.Bounds()
-	planes := [3]*Plane{f.Plane(0, 1, 1), f.Plane(1, 1, 1), f.Plane(2, 1, 1)}
+	planes := [3]*PlaneScaler{f.NewPlaneScaler(0, 1, 1), f.NewPlaneScaler(1, 1, 1), f.NewPlaneScaler(2, 1, 1)}
 	line := image.NewRGBA(image.Rect(0, 0, b.Dx(), 1))
 	rows := [3][]byte{make([]byte, b.Dx()), make([]byte, b.Dx()), make([]byte, b.Dx())}
 	for y := b.Min.Y; y < b.Max.Y; y++ {
@@ -20,7 +20,7 @@ func (f *Frame) Draw(img image.Image) {
 			rows[0][x], rows[1][x], rows[2][x] = color.RGBToYCbCr(c[0]+white, c[1]+white, c[2]+white)
 		}
 		for i, p := range planes {
-			p.Row(rows[i])
+			p.WriteRow(rows[i])
 		}
 	}
 }

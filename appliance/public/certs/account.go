@@ -16,11 +16,11 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 )
 
-const closeWithin = 30 * time.Second
+const acmeRequestTimeout = 30 * time.Second
 
-// closeAccounts ends the circle's accounts at the authority (RFC 8555 §7.3.6), and forgets them; the next certificate gets
+// deactivateAccounts ends the circle's accounts at the authority (RFC 8555 §7.3.6), and forgets them; the next certificate gets
 // a new one. An authority remembers for weeks that an account has proved the name, so whoever has its key needs no token.
-func (c *Certs) closeAccounts(ctx context.Context, issuer *certmagic.ACMEIssuer) error {
+func (c *Manager) deactivateAccounts(ctx context.Context, issuer *certmagic.ACMEIssuer) error {
 	keys, err := c.storage.List(ctx, path.Join("acme", certmagic.StorageKeys.Safe(issuer.IssuerKey()), "users"), true)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -30,7 +30,7 @@ func (c *Certs) closeAccounts(ctx context.Context, issuer *certmagic.ACMEIssuer)
 		if !is {
 			continue
 		}
-		if err := c.closeAccount(ctx, issuer, base); err != nil {
+		if err := c.deactivateAccount(ctx, issuer, base); err != nil {
 			c.cfg.Logger.Warn("old account at the authority not closed", "err", err)
 		}
 		err = errors.Join(err, c.storage.Delete(ctx, path.Dir(key)))
@@ -38,7 +38,7 @@ func (c *Certs) closeAccounts(ctx context.Context, issuer *certmagic.ACMEIssuer)
 	return err
 }
 
-func (c *Certs) closeAccount(ctx context.Context, issuer *certmagic.ACMEIssuer, base string) error {
+func (c *Manager) deactivateAccount(ctx context.Context, issuer *certmagic.ACMEIssuer, base string) error {
 	record, err := c.storage.Load(ctx, base+".json")
 	key, err2 := c.storage.Load(ctx, base+".key")
 	var account acme.Account
@@ -51,9 +51,9 @@ func (c *Certs) closeAccount(ctx context.Context, issuer *certmagic.ACMEIssuer, 
 	if err != nil {
 		return fmt.Errorf("read account: %w", err)
 	}
-	line := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: issuer.TrustedRoots}}
-	defer line.CloseIdleConnections()
-	client := acme.Client{Directory: issuer.CA, HTTPClient: &http.Client{Transport: line, Timeout: closeWithin}}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: issuer.TrustedRoots}}
+	defer transport.CloseIdleConnections()
+	client := acme.Client{Directory: issuer.CA, HTTPClient: &http.Client{Transport: transport, Timeout: acmeRequestTimeout}}
 	_, err = client.UpdateAccount(ctx, acme.Account{Status: acme.StatusDeactivated, Location: account.Location, PrivateKey: account.PrivateKey})
 	return err
 }

@@ -18,42 +18,42 @@ import (
 )
 
 // Rule: a box that is out cannot use what the authority remembers of the circle's account.
-func TestTheAccountAtTheAuthorityIsClosed(t *testing.T) {
-	var said atomic.Value
+func TestRotateKeys_DeactivatesACMEAccount(t *testing.T) {
+	var received atomic.Value
 	authority := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Replay-Nonce", "hen")
 		w.Header().Set("Content-Type", "application/json")
 		var jws struct{ Payload string }
 		if r.URL.Path == "/account/1" && json.NewDecoder(r.Body).Decode(&jws) == nil {
 			payload, _ := base64.RawURLEncoding.DecodeString(jws.Payload) // a wrong one is found wrong
-			said.Store(string(payload))
+			received.Store(string(payload))
 		}
 		fmt.Fprintf(w, `{"newNonce": %[1]q, "newAccount": %[1]q, "newOrder": %[1]q}`, "https://"+r.Host+"/other")
 	}))
 	defer authority.Close()
-	c, err := New(Config{Vault: &shelf{all: map[string][]byte{}}})
+	c, err := New(Config{Vault: &memVault{entries: map[string][]byte{}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: authority.Certificate().Raw})
-	magic, cache, err := c.prepare(Order{Domain: "hens.example", Authority: authority.URL + "/dir", Roots: string(roots)})
+	magic, cache, err := c.newMagicConfig(Order{Domain: "hens.example", DirectoryURL: authority.URL + "/dir", RootCAs: string(roots)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cache.Stop()
-	c.magic, c.cache = magic, cache
+	c.magicConfig, c.cache = magic, cache
 	private, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
 	key, _ := certmagic.PEMEncodePrivateKey(private)
 	base := "acme/" + certmagic.StorageKeys.Safe(magic.Issuers[0].IssuerKey()) + "/users/default/default"
-	for ending, value := range map[string][]byte{".key": key, ".json": fmt.Appendf(nil, `{"status": "valid", "location": %q}`, authority.URL+"/account/1")} {
-		if err := c.storage.Store(t.Context(), base+ending, value); err != nil {
+	for suffix, value := range map[string][]byte{".key": key, ".json": fmt.Appendf(nil, `{"status": "valid", "location": %q}`, authority.URL+"/account/1")} {
+		if err := c.storage.Store(t.Context(), base+suffix, value); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := c.Replace(t.Context()); err != nil {
+	if err := c.RotateKeys(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got, _ := said.Load().(string); !strings.Contains(got, `"status":"deactivated"`) || c.storage.Exists(t.Context(), base+".key") {
+	if got, _ := received.Load().(string); !strings.Contains(got, `"status":"deactivated"`) || c.storage.Exists(t.Context(), base+".key") {
 		t.Errorf("the authority heard %q; the key is kept: %v", got, c.storage.Exists(t.Context(), base+".key"))
 	}
 }

@@ -8,25 +8,25 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// newZap has what certmagic logs told at a level below ours: it speaks to operators.
-func newZap(log *slog.Logger) *zap.Logger { return zap.New(core{log: log}) }
+// newZapLogger has what certmagic logs told at a level below ours: it speaks to operators.
+func newZapLogger(log *slog.Logger) *zap.Logger { return zap.New(slogCore{log: log}) }
 
-type core struct {
+type slogCore struct {
 	log    *slog.Logger
 	fields []zapcore.Field
 }
 
-var _ zapcore.Core = core{}
+var _ zapcore.Core = slogCore{}
 
-func (c core) Enabled(l zapcore.Level) bool {
+func (c slogCore) Enabled(l zapcore.Level) bool {
 	return l > zapcore.DebugLevel && c.log.Enabled(context.Background(), slog.LevelDebug)
 }
 
-func (c core) With(fields []zapcore.Field) zapcore.Core {
-	return core{c.log, append(c.fields[:len(c.fields):len(c.fields)], fields...)}
+func (c slogCore) With(fields []zapcore.Field) zapcore.Core {
+	return slogCore{c.log, append(c.fields[:len(c.fields):len(c.fields)], fields...)}
 }
 
-func (c core) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+func (c slogCore) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.CheckedEntry {
 	if c.Enabled(e.Level) {
 		return to.AddCore(e, c)
 	}
@@ -34,7 +34,7 @@ func (c core) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.CheckedE
 }
 
 // Write tells the operator who asked for such things.
-func (c core) Write(e zapcore.Entry, fields []zapcore.Field) error {
+func (c slogCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	enc := zapcore.NewMapObjectEncoder()
 	for _, f := range append(c.fields[:len(c.fields):len(c.fields)], fields...) {
 		f.AddTo(enc)
@@ -43,4 +43,4 @@ func (c core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	return nil
 }
 
-func (c core) Sync() error { return nil }
+func (c slogCore) Sync() error { return nil }

@@ -19,40 +19,42 @@ type Vault interface {
 	Get(name string) ([]byte, error)
 	Put(ctx context.Context, name string, value []byte) error
 	Delete(ctx context.Context, name string) error
-	Names(below string) ([]string, error)
+	Names(prefix string) ([]string, error)
 	Stat(name string) (at time.Time, size int64, err error)
-	Take(ctx context.Context, name string) (*vault.Lease, error)
-	News() <-chan struct{}
+	AcquireLease(ctx context.Context, name string) (*vault.Lease, error)
+	CircleChanged() <-chan struct{}
 }
 
 var _ Vault = (*vault.Vault)(nil)
 
-// storage is certmagic's storage in the vault.
-type storage struct {
+// vaultStorage is certmagic's storage in the vault.
+type vaultStorage struct {
 	vault Vault
 
 	mu     sync.Mutex // guards leases
 	leases map[string]*vault.Lease
 }
 
-var _ certmagic.Storage = (*storage)(nil)
+var _ certmagic.Storage = (*vaultStorage)(nil)
 
-func newStorage(v Vault) *storage { return &storage{vault: v, leases: map[string]*vault.Lease{}} }
+func newVaultStorage(v Vault) *vaultStorage {
+	return &vaultStorage{vault: v, leases: map[string]*vault.Lease{}}
+}
 
-const below = "certs"
+const storagePrefix = "certs"
 
-func full(key string) string {
+func vaultName(key string) string {
 	if key == "" {
-		return below
+		return storagePrefix
 	}
-	return below + "/" + key
+	return storagePrefix + "/" + key
 }
 
 // leaseName makes a name of the vault of the name of a lock, which may hold a "*".
-func leaseName(lock string) string { return full(certmagic.StorageKeys.Safe(lock)) }
+func leaseName(lock string) string { return vaultName(certmagic.StorageKeys.Safe(lock)) }
 
-func (s *storage) Lock(ctx context.Context, name string) error {
-	l, err := s.vault.Take(ctx, leaseName(name))
+func (s *vaultStorage) Lock(ctx context.Context, name string) error {
+	l, err := s.vault.AcquireLease(ctx, leaseName(name))
 	if err != nil {
 		return fmt.Errorf("certs: lock %s: %w", name, err)
 	}
@@ -62,7 +64,7 @@ func (s *storage) Lock(ctx context.Context, name string) error {
 	return nil
 }
 
-func (s *storage) Unlock(ctx context.Context, name string) error {
+func (s *vaultStorage) Unlock(ctx context.Context, name string) error {
 	s.mu.Lock()
 	l := s.leases[name]
 	delete(s.leases, name)
@@ -73,27 +75,29 @@ func (s *storage) Unlock(ctx context.Context, name string) error {
 	return l.Release(ctx)
 }
 
-func (s *storage) Store(ctx context.Context, key string, value []byte) error {
-	return s.vault.Put(ctx, full(key), value)
+func (s *vaultStorage) Store(ctx context.Context, key string, value []byte) error {
+	return s.vault.Put(ctx, vaultName(key), value)
 }
 
-func (s *storage) Load(_ context.Context, key string) ([]byte, error) { return s.vault.Get(full(key)) }
-
-func (s *storage) Delete(ctx context.Context, key string) error {
-	return s.vault.Delete(ctx, full(key))
+func (s *vaultStorage) Load(_ context.Context, key string) ([]byte, error) {
+	return s.vault.Get(vaultName(key))
 }
 
-func (s *storage) Exists(_ context.Context, key string) bool {
-	if _, _, err := s.vault.Stat(full(key)); err == nil {
+func (s *vaultStorage) Delete(ctx context.Context, key string) error {
+	return s.vault.Delete(ctx, vaultName(key))
+}
+
+func (s *vaultStorage) Exists(_ context.Context, key string) bool {
+	if _, _, err := s.vault.Stat(vaultName(key)); err == nil {
 		return true
 	}
-	names, err := s.vault.Names(full(key))
+	names, err := s.vault.Names(vaultName(key))
 	return err == nil && len(names) > 0
 }
 
 // List returns keys; without recursive those directly below, folders among them.
-func (s *storage) List(_ context.Context, dir string, recursive bool) ([]string, error) {
-	names, err := s.vault.Names(full(dir))
+func (s *vaultStorage) List(_ context.Context, dir string, recursive bool) ([]string, error) {
+	names, err := s.vault.Names(vaultName(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +113,7 @@ func (s *storage) List(_ context.Context, dir string, recursive bool) ([]string,
 		}
 	}
 	for _, n := range names {
-		key := strings.TrimPrefix(n, below+"/")
+		key := strings.TrimPrefix(n, storagePrefix+"/")
 		rest := strings.TrimPrefix(strings.TrimPrefix(key, dir), "/")
 		for i := range len(rest) {
 			if rest[i] != '/' {
@@ -127,11 +131,11 @@ func (s *storage) List(_ context.Context, dir string, recursive bool) ([]string,
 	return keys, nil
 }
 
-func (s *storage) Stat(_ context.Context, key string) (certmagic.KeyInfo, error) {
-	at, size, err := s.vault.Stat(full(key))
+func (s *vaultStorage) Stat(_ context.Context, key string) (certmagic.KeyInfo, error) {
+	at, size, err := s.vault.Stat(vaultName(key))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if names, err := s.vault.Names(full(key)); err != nil || len(names) == 0 {
+		if names, err := s.vault.Names(vaultName(key)); err != nil || len(names) == 0 {
 			return certmagic.KeyInfo{}, fs.ErrNotExist
 		}
 		return certmagic.KeyInfo{Key: key}, nil

@@ -19,47 +19,47 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// shelf is a vault in memory. Leases it has none.
-type shelf struct {
-	mu  sync.Mutex
-	all map[string][]byte
+// memVault is a vault in memory. Leases it has none.
+type memVault struct {
+	mu      sync.Mutex
+	entries map[string][]byte
 }
 
-func (s *shelf) Get(name string) ([]byte, error) {
+func (s *memVault) Get(name string) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if b, ok := s.all[name]; ok {
+	if b, ok := s.entries[name]; ok {
 		return b, nil
 	}
 	return nil, fs.ErrNotExist
 }
 
-func (s *shelf) Put(_ context.Context, name string, value []byte) error {
+func (s *memVault) Put(_ context.Context, name string, value []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := circlestate.CheckSealedName("value/" + name); err != nil {
 		return err
 	}
-	s.all[name] = value
+	s.entries[name] = value
 	return nil
 }
 
-func (s *shelf) Delete(_ context.Context, name string) error {
+func (s *memVault) Delete(_ context.Context, name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for n := range s.all {
+	for n := range s.entries {
 		if n == name || strings.HasPrefix(n, name+"/") {
-			delete(s.all, n)
+			delete(s.entries, n)
 		}
 	}
 	return nil
 }
 
-func (s *shelf) Names(below string) (names []string, err error) {
+func (s *memVault) Names(prefix string) (names []string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for n := range s.all {
-		if strings.HasPrefix(n, below+"/") {
+	for n := range s.entries {
+		if strings.HasPrefix(n, prefix+"/") {
 			names = append(names, n)
 		}
 	}
@@ -67,20 +67,20 @@ func (s *shelf) Names(below string) (names []string, err error) {
 	return names, nil
 }
 
-func (s *shelf) Stat(name string) (time.Time, int64, error) {
+func (s *memVault) Stat(name string) (time.Time, int64, error) {
 	b, err := s.Get(name)
 	return time.Unix(1, 0), int64(len(b)), err
 }
 
-func (s *shelf) Take(context.Context, string) (*vault.Lease, error) {
+func (s *memVault) AcquireLease(context.Context, string) (*vault.Lease, error) {
 	return nil, errors.New("not in this test")
 }
 
-func (s *shelf) News() <-chan struct{} { return make(chan struct{}) }
+func (s *memVault) CircleChanged() <-chan struct{} { return make(chan struct{}) }
 
 // What certmagic relies on (its storage.go).
-func TestStorage(t *testing.T) {
-	s := newStorage(&shelf{all: map[string][]byte{}})
+func TestVaultStorage_MeetsCertmagicContract(t *testing.T) {
+	s := newVaultStorage(&memVault{entries: map[string][]byte{}})
 	ctx := t.Context()
 	ca := certmagic.StorageKeys.CertsPrefix("acme-v02.api.letsencrypt.org-directory")
 	crt := certmagic.StorageKeys.SiteCert("acme-v02.api.letsencrypt.org-directory", "*.hens.dedyn.io")
@@ -141,32 +141,32 @@ func TestStorage(t *testing.T) {
 	}
 }
 
-func TestNothingIsServedWithoutAName(t *testing.T) {
-	c, err := New(Config{Vault: &shelf{all: map[string][]byte{}}})
+func TestManager_ServesNothingWithoutOrder(t *testing.T) {
+	c, err := New(Config{Vault: &memVault{entries: map[string][]byte{}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Has("hens.dedyn.io") || !c.Held("hens.dedyn.io").Ends.IsZero() {
+	if c.HasValidCert("hens.dedyn.io") || !c.Status("hens.dedyn.io").Expires.IsZero() {
 		t.Error("a certificate from nowhere")
 	}
-	if err := c.Want(t.Context(), Order{}); err != nil {
+	if err := c.SetOrder(t.Context(), Order{}); err != nil {
 		t.Error(err)
 	}
-	if err := c.Replace(t.Context()); err != nil {
+	if err := c.RotateKeys(t.Context()); err != nil {
 		t.Error(err)
 	}
 	c.Close()
 }
 
-func TestWhatTheLibraryLogsIsForOperators(t *testing.T) {
+func TestZapLogger_LogsAtDebugLevel(t *testing.T) {
 	var b bytes.Buffer
-	log := newZap(slog.New(slog.NewTextHandler(&b, &slog.HandlerOptions{Level: slog.LevelDebug})))
+	log := newZapLogger(slog.New(slog.NewTextHandler(&b, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	log.With(zap.String("name", "x")).Error("no luck", zap.Int("attempt", 3))
 	if s := b.String(); !strings.Contains(s, "level=DEBUG") || !strings.Contains(s, "no luck") || !strings.Contains(s, "attempt:3") || !strings.Contains(s, "name:x") {
 		t.Errorf("logged %q", s)
 	}
 	b.Reset()
-	newZap(slog.New(slog.NewTextHandler(&b, nil))).Error("no luck")
+	newZapLogger(slog.New(slog.NewTextHandler(&b, nil))).Error("no luck")
 	if b.Len() > 0 {
 		t.Errorf("logged %q", b.String())
 	}

@@ -29,92 +29,92 @@ type Config struct {
 	Self   ident.BoxID
 	Vault  Vault
 	Roster func() *roster.State
-	// Leads tells whether this box leads the circle's own records; some: somebody does.
-	Leads func(ctx context.Context) (leads, some bool)
-	// Links is how this box reaches the others.
-	Links func() []p2p.Link
-	// AddrsOf are the addresses where a box may be, from anywhere or not.
-	AddrsOf func(ident.BoxID) []netip.AddrPort
-	// Open opens a stream to another box, to have it knock.
-	Open func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	// Knock finds out whether a box's public door answers at an address.
-	Knock func(ctx context.Context, at netip.AddrPort, box ident.BoxID) error
+	// IsLeader tells whether this box leads the circle's own records; some: somebody does.
+	IsLeader func(ctx context.Context) (isLeader, hasLeader bool)
+	// PeerLinks is how this box reaches the others.
+	PeerLinks func() []p2p.Link
+	// BoxAddrs are the addresses where a box may be, from anywhere or not.
+	BoxAddrs func(ident.BoxID) []netip.AddrPort
+	// OpenStream opens a stream to another box, to have it knock.
+	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
+	// Probe finds out whether a box's public door answers at an address.
+	Probe func(ctx context.Context, at netip.AddrPort, box ident.BoxID) error
 
-	// Sites reports whether the circle can have sites, and Site whether one has a name, or ever had it; nil: no.
-	Sites func() bool
-	Site  func(name string) bool
-	// Rests reports whether a box has sent visitors all that it gives for now; nil: none has.
-	Rests func(ident.BoxID) bool
+	// SitesEnabled reports whether the circle can have sites, and Site whether one has a name, or ever had it; nil: no.
+	SitesEnabled func() bool
+	IsSiteName   func(name string) bool
+	// IsTrafficExhausted reports whether a box has sent visitors all that it gives for now; nil: none has.
+	IsTrafficExhausted func(ident.BoxID) bool
 	// Relays are rented relays that bring visitors; nil: none.
-	Relays func() []addrbook.Rented
-	// Lookup asks for the addresses of a name; nil: the machine's resolver.
-	Lookup   func(ctx context.Context, name string) ([]netip.Addr, error)
-	Provider func(Settings) Provider // nil: NewProvider
-	// WishFile keeps a free name that this box has asked for; empty: it asks for none.
-	WishFile string
-	API      string // of desec.io; empty: its own
+	Relays func() []addrbook.RentedRelay
+	// LookupIP asks for the addresses of a name; nil: the machine's resolver.
+	LookupIP    func(ctx context.Context, name string) ([]netip.Addr, error)
+	NewProvider func(Settings) DNSProvider // nil: NewProvider
+	// SignupFile keeps a free name that this box has asked for; empty: it asks for none.
+	SignupFile string
+	DeSECURL   string // of desec.io; empty: its own
 
-	Port   uint16           // of the public doors; 0: 443
-	Round  time.Duration    // between two looks; 0: 20 s
-	Now    func() time.Time // nil: time.Now
-	Logger *slog.Logger     // nil: none
+	HTTPSPort     uint16           // of the public doors; 0: 443
+	CheckInterval time.Duration    // between two looks; 0: 20 s
+	Now           func() time.Time // nil: time.Now
+	Logger        *slog.Logger     // nil: none
 }
 
-// Domain keeps the name. It is safe for concurrent use.
-type Domain struct {
-	cfg   Config
-	asked slots
+// Manager keeps the name. It is safe for concurrent use.
+type Manager struct {
+	cfg        Config
+	peerProbes probeLimiter
 
-	mu     sync.Mutex // guards what follows
-	fails  map[door]int
-	last   written
-	failed failure
+	mu            sync.Mutex // guards what follows
+	probeFailures map[endpoint]int
+	lastUpdate    dnsUpdate
+	lastFailure   updateFailure
 
-	wishAsked time.Time // of Run alone
+	lastSignupPoll time.Time // of Run alone
 }
 
-// door is an address where a box may have its public door.
-type door struct {
+// endpoint is an address where a box may have its public door.
+type endpoint struct {
 	box ident.BoxID
-	at  netip.Addr
+	ip  netip.Addr
 }
 
-type written struct {
-	hosts    []Host
-	settings Settings
-	at       time.Time
+type dnsUpdate struct {
+	hosts     []HostRecord
+	settings  Settings
+	updatedAt time.Time
 }
 
 // New returns a Domain. It looks after the name only while Run does.
-func New(cfg Config) (*Domain, error) {
-	if cfg.Self == "" || cfg.Vault == nil || cfg.Roster == nil || cfg.Leads == nil || cfg.Links == nil || cfg.AddrsOf == nil || cfg.Open == nil || cfg.Knock == nil {
+func New(cfg Config) (*Manager, error) {
+	if cfg.Self == "" || cfg.Vault == nil || cfg.Roster == nil || cfg.IsLeader == nil || cfg.PeerLinks == nil || cfg.BoxAddrs == nil || cfg.OpenStream == nil || cfg.Probe == nil {
 		return nil, errors.New("domain: incomplete config")
 	}
 	if cfg.Relays == nil {
-		cfg.Relays = func() []addrbook.Rented { return nil }
+		cfg.Relays = func() []addrbook.RentedRelay { return nil }
 	}
-	if cfg.Sites == nil || cfg.Site == nil {
-		cfg.Sites, cfg.Site = func() bool { return false }, func(string) bool { return false }
+	if cfg.SitesEnabled == nil || cfg.IsSiteName == nil {
+		cfg.SitesEnabled, cfg.IsSiteName = func() bool { return false }, func(string) bool { return false }
 	}
-	if cfg.Rests == nil {
-		cfg.Rests = func(ident.BoxID) bool { return false }
+	if cfg.IsTrafficExhausted == nil {
+		cfg.IsTrafficExhausted = func(ident.BoxID) bool { return false }
 	}
-	if cfg.Provider == nil {
-		cfg.Provider = NewProvider
+	if cfg.NewProvider == nil {
+		cfg.NewProvider = NewProvider
 	}
-	if cfg.Lookup == nil {
-		cfg.Lookup = func(ctx context.Context, name string) ([]netip.Addr, error) {
+	if cfg.LookupIP == nil {
+		cfg.LookupIP = func(ctx context.Context, name string) ([]netip.Addr, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", name)
 		}
 	}
-	if cfg.API == "" {
-		cfg.API = desecAPI
+	if cfg.DeSECURL == "" {
+		cfg.DeSECURL = desecAPIURL
 	}
-	if cfg.Port == 0 {
-		cfg.Port = 443
+	if cfg.HTTPSPort == 0 {
+		cfg.HTTPSPort = 443
 	}
-	if cfg.Round == 0 {
-		cfg.Round = 20 * time.Second
+	if cfg.CheckInterval == 0 {
+		cfg.CheckInterval = 20 * time.Second
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -122,11 +122,11 @@ func New(cfg Config) (*Domain, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Domain{cfg: cfg, fails: map[door]int{}}, nil
+	return &Manager{cfg: cfg, probeFailures: map[endpoint]int{}}, nil
 }
 
 // Name is the circle's public name, empty when it has none, or this box cannot know it yet.
-func (d *Domain) Name() string {
+func (d *Manager) Name() string {
 	s, ok, err := d.Settings()
 	if err != nil || !ok {
 		return ""
@@ -134,55 +134,55 @@ func (d *Domain) Name() string {
 	return s.Domain
 }
 
-// Names are all names by which the pages may be asked for from outside: the circle's, those
+// HostNames are all names by which the pages may be asked for from outside: the circle's, those
 // of its houses, and the other names by which the houses answer.
-func (d *Domain) Names() []string {
-	own, others := d.names()
-	names := append(own, others...)
-	return names[:min(len(names), relayauth.MaxNames)]
+func (d *Manager) HostNames() []string {
+	primary, aliases := d.primaryAndAliasNames()
+	names := append(primary, aliases...)
+	return names[:min(len(names), relayauth.MaxHostnames)]
 }
 
-// OwnNames are the names to tell people: the circle's, and one of each house.
-func (d *Domain) OwnNames() []string {
-	own, _ := d.names()
-	return own
+// PrimaryHostNames are the names to tell people: the circle's, and one of each house.
+func (d *Manager) PrimaryHostNames() []string {
+	primary, _ := d.primaryAndAliasNames()
+	return primary
 }
 
-func (d *Domain) names() (own, others []string) {
+func (d *Manager) primaryAndAliasNames() (primary, aliases []string) {
 	name := d.Name()
 	if name == "" {
 		return nil, nil
 	}
-	for _, labels := range d.labels(d.cfg.Roster()) {
+	for _, labels := range d.houseLabels(d.cfg.Roster()) {
 		for i, label := range labels {
 			if i == 0 {
-				own = append(own, label+"."+name)
+				primary = append(primary, label+"."+name)
 			} else {
-				others = append(others, label+"."+name)
+				aliases = append(aliases, label+"."+name)
 			}
 		}
 	}
-	slices.Sort(own)
-	slices.Sort(others)
-	return append([]string{name}, own...), others
+	slices.Sort(primary)
+	slices.Sort(aliases)
+	return append([]string{name}, primary...), aliases
 }
 
-// BoxesFor are the boxes that a name asks for first, none for the circle's own name;
+// BoxesForHost are the boxes that a name asks for first, none for the circle's own name;
 // known: the name is one of ours.
-func (d *Domain) BoxesFor(name string) (boxes []ident.BoxID, known bool) {
-	own := d.Name()
-	if own == "" {
+func (d *Manager) BoxesForHost(name string) (boxes []ident.BoxID, known bool) {
+	circleDomain := d.Name()
+	if circleDomain == "" {
 		return nil, false
 	}
-	if name == own {
+	if name == circleDomain {
 		return nil, true
 	}
-	label, ok := strings.CutSuffix(name, "."+own)
+	label, ok := strings.CutSuffix(name, "."+circleDomain)
 	if !ok {
 		return nil, false
 	}
 	r := d.cfg.Roster()
-	for id, labels := range d.labels(r) {
+	for id, labels := range d.houseLabels(r) {
 		if h, _ := r.House(id); slices.Contains(labels, label) {
 			return h.Boxes, len(h.Boxes) > 0
 		}
@@ -190,43 +190,43 @@ func (d *Domain) BoxesFor(name string) (boxes []ident.BoxID, known bool) {
 	return nil, false
 }
 
-// Trouble says what keeps the name from leading home.
-type Trouble string
+// Problem says what keeps the name from leading home.
+type Problem string
 
 // The troubles; they are stored and never change.
 const (
-	NoTrouble    Trouble = ""
-	TokenRefused Trouble = "token"     // the provider refuses our token
-	NotWritten   Trouble = "server"    // the provider cannot be reached, or fails
-	Nobody       Trouble = "nobody"    // no house is reached from outside
-	Elsewhere    Trouble = "elsewhere" // the name leads somewhere else
-	TokenStolen  Trouble = "stolen"    // a box that was stolen knew the token
+	NoProblem                Problem = ""
+	ProblemTokenRejected     Problem = "token"     // the provider refuses our token
+	ProblemUpdateFailed      Problem = "server"    // the provider cannot be reached, or fails
+	ProblemNoHouseReachable  Problem = "nobody"    // no house is reached from outside
+	ProblemResolvesElsewhere Problem = "elsewhere" // the name leads somewhere else
+	ProblemTokenStolen       Problem = "stolen"    // a box that was stolen knew the token
 )
 
-// Report is what the box that looks after the name found last.
-type Report struct {
-	Trouble Trouble     `json:"trouble,omitempty"`
-	Since   int64       `json:"since"` // Unix milliseconds
-	By      ident.BoxID `json:"by"`
+// StatusReport is what the box that looks after the name found last.
+type StatusReport struct {
+	Problem    Problem     `json:"trouble,omitempty"`
+	Since      int64       `json:"since"` // Unix milliseconds
+	ReportedBy ident.BoxID `json:"by"`
 }
 
-// Report returns what was found last, zero when nothing was.
-func (d *Domain) Report() (r Report) {
-	raw, err := d.cfg.Vault.Get(reportName)
+// LatestReport returns what was found last, zero when nothing was.
+func (d *Manager) LatestReport() (r StatusReport) {
+	raw, err := d.cfg.Vault.Get(reportVaultEntry)
 	if err != nil || json.Unmarshal(raw, &r) != nil {
-		return Report{}
+		return StatusReport{}
 	}
 	return r
 }
 
-// report tells all boxes of a change.
-func (d *Domain) report(ctx context.Context, t Trouble) {
-	if was := d.Report(); was.Since != 0 && was.Trouble == t {
+// publishReport tells all boxes of a change.
+func (d *Manager) publishReport(ctx context.Context, t Problem) {
+	if previous := d.LatestReport(); previous.Since != 0 && previous.Problem == t {
 		return
 	}
-	raw, err := json.Marshal(Report{t, d.cfg.Now().UnixMilli(), d.cfg.Self})
+	raw, err := json.Marshal(StatusReport{t, d.cfg.Now().UnixMilli(), d.cfg.Self})
 	if err == nil {
-		err = d.cfg.Vault.Put(ctx, reportName, raw)
+		err = d.cfg.Vault.Put(ctx, reportVaultEntry, raw)
 	}
 	if err != nil && ctx.Err() == nil {
 		d.cfg.Logger.Warn("trouble of the name not told", "trouble", string(t), "err", err)

@@ -25,64 +25,64 @@ import (
 	"redhen/provision/roster"
 )
 
-// shelf is a vault in memory that all boxes share.
-type shelf struct {
-	mu   sync.Mutex
-	all  map[string][]byte
-	news chan struct{}
+// memVault is a vault in memory that all boxes share.
+type memVault struct {
+	mu      sync.Mutex
+	entries map[string][]byte
+	changed chan struct{}
 }
 
-func (s *shelf) Get(name string) ([]byte, error) {
+func (s *memVault) Get(name string) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if b, ok := s.all[name]; ok {
+	if b, ok := s.entries[name]; ok {
 		return b, nil
 	}
 	return nil, fs.ErrNotExist
 }
 
-func (s *shelf) Put(_ context.Context, name string, value []byte) error {
+func (s *memVault) Put(_ context.Context, name string, value []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.all[name] = value
-	close(s.news)
-	s.news = make(chan struct{})
+	s.entries[name] = value
+	close(s.changed)
+	s.changed = make(chan struct{})
 	return nil
 }
 
-func (s *shelf) Delete(_ context.Context, name string) error {
+func (s *memVault) Delete(_ context.Context, name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.all, name)
+	delete(s.entries, name)
 	return nil
 }
 
-func (s *shelf) News() <-chan struct{} {
+func (s *memVault) CircleChanged() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.news
+	return s.changed
 }
 
-// world is a circle of three houses as seen from the first.
-type world struct {
+// testEnv is a circle of three houses as seen from the first.
+type testEnv struct {
 	t      *testing.T
-	vault  *shelf
+	vault  *memVault
 	roster *roster.State
 	boxes  []ident.BoxID
 
-	mu      sync.Mutex
-	leads   bool
-	some    bool
-	state   map[ident.BoxID]p2p.State
-	addrs   map[ident.BoxID][]netip.AddrPort
-	open    map[netip.Addr]bool
-	looked  []netip.Addr
-	written [][]Host
-	asked   int // to write
-	refuse  error
+	mu             sync.Mutex
+	isLeader       bool
+	hasLeader      bool
+	linkStates     map[ident.BoxID]p2p.LinkState
+	addrs          map[ident.BoxID][]netip.AddrPort
+	reachable      map[netip.Addr]bool
+	lookupResult   []netip.Addr
+	updates        [][]HostRecord
+	updateAttempts int // to write
+	providerErr    error
 }
 
-func key(t *testing.T, b byte) ident.Key {
+func testKey(t *testing.T, b byte) ident.Key {
 	k, err := ident.KeyFromSeed([]byte(strings.Repeat(string(rune(b)), 32)))
 	if err != nil {
 		t.Fatal(err)
@@ -90,23 +90,23 @@ func key(t *testing.T, b byte) ident.Key {
 	return k
 }
 
-func newWorld(t *testing.T) *world {
-	w := &world{t: t, vault: &shelf{all: map[string][]byte{}, news: make(chan struct{})}, leads: true, some: true,
-		state: map[ident.BoxID]p2p.State{}, addrs: map[ident.BoxID][]netip.AddrPort{}, open: map[netip.Addr]bool{}}
-	first := key(t, 1)
-	changes := []roster.Change{roster.NewFound(roster.FoundBody{
+func newTestEnv(t *testing.T) *testEnv {
+	w := &testEnv{t: t, vault: &memVault{entries: map[string][]byte{}, changed: make(chan struct{})}, isLeader: true, hasLeader: true,
+		linkStates: map[ident.BoxID]p2p.LinkState{}, addrs: map[ident.BoxID][]netip.AddrPort{}, reachable: map[netip.Addr]bool{}}
+	first := testKey(t, 1)
+	changes := []roster.Change{roster.NewCreateCircle(roster.CreateCircleBody{
 		CircleName: "Hens", Box: first.BoxID(), BoxName: "a", House: "0000000000000001", HouseName: "Mill Lane",
-		Keeper: "0000000000000001", KeeperKey: key(t, 101).Public(), Time: 1,
+		Keeper: "0000000000000001", KeeperKey: testKey(t, 101).Public(), Time: 1,
 	}, first)}
 	for i, house := range []string{"Oak Street", "Hill Farm"} {
 		r, err := roster.Replay(changes)
 		if err != nil {
 			t.Fatal(err)
 		}
-		k := key(t, byte(i+2))
+		k := testKey(t, byte(i+2))
 		changes = append(changes, roster.NewAdmit(roster.AdmitBody{
 			Circle: r.Circle(), Inviter: first.BoxID(), Box: k.BoxID(), BoxName: house, House: ident.HouseID(strings.Repeat("0", 15) + string(rune('2'+i))),
-			HouseName: house, Keeper: ident.AccountID(strings.Repeat("0", 15) + string(rune('2'+i))), KeeperKey: key(t, byte(i+102)).Public(), Time: 2,
+			HouseName: house, Keeper: ident.AccountID(strings.Repeat("0", 15) + string(rune('2'+i))), KeeperKey: testKey(t, byte(i+102)).Public(), Time: 2,
 		}, first, k))
 	}
 	var err error
@@ -114,63 +114,63 @@ func newWorld(t *testing.T) *world {
 		t.Fatal(err)
 	}
 	for i := range 3 {
-		b := key(t, byte(i+1)).BoxID()
+		b := testKey(t, byte(i+1)).BoxID()
 		w.boxes = append(w.boxes, b)
-		w.addrs[b] = []netip.AddrPort{netip.AddrPortFrom(addr(i+1), 4717), netip.MustParseAddrPort("192.168.1.5:4717")}
-		w.state[b] = p2p.Direct
+		w.addrs[b] = []netip.AddrPort{netip.AddrPortFrom(testAddr(i+1), 4717), netip.MustParseAddrPort("192.168.1.5:4717")}
+		w.linkStates[b] = p2p.LinkDirect
 	}
 	return w
 }
 
-func addr(n int) netip.Addr { return netip.AddrFrom4([4]byte{198, 51, 100, byte(n)}) }
+func testAddr(n int) netip.Addr { return netip.AddrFrom4([4]byte{198, 51, 100, byte(n)}) }
 
-func (w *world) links() (list []p2p.Link) {
+func (w *testEnv) peerLinks() (list []p2p.Link) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, b := range w.boxes[1:] {
-		list = append(list, p2p.Link{Box: b, State: w.state[b]})
+		list = append(list, p2p.Link{Box: b, State: w.linkStates[b]})
 	}
 	return list
 }
 
-func (w *world) knock(_ context.Context, at netip.AddrPort, _ ident.BoxID) error {
+func (w *testEnv) probe(_ context.Context, at netip.AddrPort, _ ident.BoxID) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if at.Port() != 443 || !w.open[at.Addr()] {
+	if at.Port() != 443 || !w.reachable[at.Addr()] {
 		return errors.New("closed")
 	}
 	return nil
 }
 
 // openStream brings a question to another box, which sees the same world.
-func (w *world) openStream(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
+func (w *testEnv) openStream(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.state[to] == p2p.None || protocol != KnockProtocol {
+	if w.linkStates[to] == p2p.LinkDown || protocol != ProbeProtocol {
 		return nil, errors.New("no link")
 	}
 	a, b := net.Pipe()
 	go func() {
-		w.domain(to).Answer(ctx, w.boxes[0], stream{b})
+		w.newManager(to).HandleProbeRequest(ctx, w.boxes[0], pipeStream{b})
 		b.Close()
 	}()
-	return stream{a}, nil
+	return pipeStream{a}, nil
 }
 
-type stream struct{ net.Conn }
+type pipeStream struct{ net.Conn }
 
-func (s stream) Reset() error      { return s.Close() }
-func (s stream) CloseWrite() error { return nil }
+func (s pipeStream) Reset() error      { return s.Close() }
+func (s pipeStream) CloseWrite() error { return nil }
 
-func (w *world) domain(self ident.BoxID) *Domain {
+func (w *testEnv) newManager(self ident.BoxID) *Manager {
 	d, err := New(Config{
 		Self: self, Vault: w.vault, Roster: func() *roster.State { return w.roster },
-		Leads:   func(context.Context) (bool, bool) { w.mu.Lock(); defer w.mu.Unlock(); return w.leads, w.some },
-		Links:   w.links,
-		AddrsOf: func(b ident.BoxID) []netip.AddrPort { w.mu.Lock(); defer w.mu.Unlock(); return w.addrs[b] },
-		Open:    w.openStream, Knock: w.knock,
-		Lookup:   func(context.Context, string) ([]netip.Addr, error) { return w.looked, nil },
-		Provider: func(Settings) Provider { return (*pointer)(w) },
+		IsLeader:   func(context.Context) (bool, bool) { w.mu.Lock(); defer w.mu.Unlock(); return w.isLeader, w.hasLeader },
+		PeerLinks:  w.peerLinks,
+		BoxAddrs:   func(b ident.BoxID) []netip.AddrPort { w.mu.Lock(); defer w.mu.Unlock(); return w.addrs[b] },
+		OpenStream: w.openStream, Probe: w.probe,
+		LookupIP:    func(context.Context, string) ([]netip.Addr, error) { return w.lookupResult, nil },
+		NewProvider: func(Settings) DNSProvider { return (*fakeProvider)(w) },
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -178,70 +178,70 @@ func (w *world) domain(self ident.BoxID) *Domain {
 	return d
 }
 
-// pointer is a provider that remembers what it was told.
-type pointer world
+// fakeProvider is a provider that remembers what it was told.
+type fakeProvider testEnv
 
-func (p *pointer) Prepare(context.Context, *Settings) error { return p.refuse }
-func (p *pointer) Challenges() Challenges                   { return nil }
-func (p *pointer) Point(_ context.Context, hosts []Host, ttl time.Duration) error {
+func (p *fakeProvider) Prepare(context.Context, *Settings) error { return p.providerErr }
+func (p *fakeProvider) ChallengeProvider() DNSChallengeProvider  { return nil }
+func (p *fakeProvider) SetAddresses(_ context.Context, hosts []HostRecord, ttl time.Duration) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.asked++
-	if p.refuse == nil {
-		p.written = append(p.written, hosts)
-		p.looked = hosts[0].Addrs
+	p.updateAttempts++
+	if p.providerErr == nil {
+		p.updates = append(p.updates, hosts)
+		p.lookupResult = hosts[0].Addrs
 	}
-	return p.refuse
+	return p.providerErr
 }
 
-func (w *world) set() {
+func (w *testEnv) setDomain() {
 	w.t.Helper()
-	if err := w.domain(w.boxes[0]).Set(w.t.Context(), Settings{Domain: "Hens.Dedyn.io.", Provider: DeSEC, Token: "t"}); err != nil {
+	if err := w.newManager(w.boxes[0]).SetSettings(w.t.Context(), Settings{Domain: "Hens.Dedyn.io.", Provider: ProviderDeSEC, Token: "t"}); err != nil {
 		w.t.Fatal(err)
 	}
 }
 
-// run lets the first box look after the name for a while.
-func (w *world) run(d *Domain, for_ time.Duration) {
-	ctx, end := context.WithTimeout(w.t.Context(), for_)
-	defer end()
+// runFor lets the first box look after the name for a while.
+func (w *testEnv) runFor(d *Manager, duration time.Duration) {
+	ctx, cancel := context.WithTimeout(w.t.Context(), duration)
+	defer cancel()
 	d.Run(ctx)
 }
 
-func (w *world) last() []Host {
+func (w *testEnv) lastUpdate() []HostRecord {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.written) == 0 {
+	if len(w.updates) == 0 {
 		return nil
 	}
-	return w.written[len(w.written)-1]
+	return w.updates[len(w.updates)-1]
 }
 
-func same() cmp.Option {
+func addrComparer() cmp.Option {
 	return cmp.Comparer(func(a, b netip.Addr) bool { return a == b })
 }
 
 // A fire: the name leads to the houses that are left, within a minute.
-func TestTheNameLeadsToHousesThatAreReached(t *testing.T) {
+func TestManager_PublishesReachableHouses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.open[addr(1)], w.open[addr(2)] = true, true
-		w.set()
-		d := w.domain(w.boxes[0])
-		w.run(d, 50*time.Second)
-		both := []netip.Addr{addr(1), addr(2)}
-		want := []Host{{"hens.dedyn.io", both}, {"hill-farm.hens.dedyn.io", both}, {"mill-lane.hens.dedyn.io", both[:1]}, {"oak-street.hens.dedyn.io", both[1:]}}
-		if diff := cmp.Diff(want, w.last(), same()); diff != "" || len(w.written) != 1 {
-			t.Errorf("written %d times: %s", len(w.written), diff)
+		w := newTestEnv(t)
+		w.reachable[testAddr(1)], w.reachable[testAddr(2)] = true, true
+		w.setDomain()
+		d := w.newManager(w.boxes[0])
+		w.runFor(d, 50*time.Second)
+		both := []netip.Addr{testAddr(1), testAddr(2)}
+		want := []HostRecord{{"hens.dedyn.io", both}, {"hill-farm.hens.dedyn.io", both}, {"mill-lane.hens.dedyn.io", both[:1]}, {"oak-street.hens.dedyn.io", both[1:]}}
+		if diff := cmp.Diff(want, w.lastUpdate(), addrComparer()); diff != "" || len(w.updates) != 1 {
+			t.Errorf("written %d times: %s", len(w.updates), diff)
 		}
 		w.mu.Lock()
-		w.open[addr(2)], w.state[w.boxes[1]] = false, p2p.None
+		w.reachable[testAddr(2)], w.linkStates[w.boxes[1]] = false, p2p.LinkDown
 		w.mu.Unlock()
-		w.run(d, time.Minute)
-		if got := w.last()[0].Addrs; !slices.Equal(got, both[:1]) {
+		w.runFor(d, time.Minute)
+		if got := w.lastUpdate()[0].Addrs; !slices.Equal(got, both[:1]) {
 			t.Errorf("a minute after the fire: %v", got)
 		}
-		if r := d.Report(); r.Trouble != NoTrouble || r.Since == 0 {
+		if r := d.LatestReport(); r.Problem != NoProblem || r.Since == 0 {
 			t.Errorf("report: %+v", r)
 		}
 	})
@@ -249,164 +249,164 @@ func TestTheNameLeadsToHousesThatAreReached(t *testing.T) {
 
 // A house that is called otherwise has its new name in the world, and keeps the old one until
 // it had several others.
-func TestTheNameOfAHouseFollows(t *testing.T) {
+func TestManager_FollowsHouseRename(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.open[addr(1)] = true
-		w.set()
-		d := w.domain(w.boxes[0])
-		w.run(d, 50*time.Second)
+		w := newTestEnv(t)
+		w.reachable[testAddr(1)] = true
+		w.setDomain()
+		d := w.newManager(w.boxes[0])
+		w.runFor(d, 50*time.Second)
 		rename := func(name string) {
 			house, _ := w.roster.House("0000000000000001")
-			renamed, err := w.roster.Apply(roster.NewRename(roster.RenameBody{Circle: w.roster.Circle(), House: house.ID, Rev: house.NameRev, Name: name}, key(t, 1)))
+			renamed, err := w.roster.Apply(roster.NewRename(roster.RenameBody{Circle: w.roster.Circle(), House: house.ID, Rev: house.NameRev, Name: name}, testKey(t, 1)))
 			if err != nil {
 				t.Fatal(err)
 			}
 			w.roster = renamed
 		}
-		all := []netip.Addr{addr(1)}
+		all := []netip.Addr{testAddr(1)}
 		rename("Mill Road")
-		w.run(d, 50*time.Second)
-		want := []Host{{"hens.dedyn.io", all}, {"hill-farm.hens.dedyn.io", all}, {"mill-lane.hens.dedyn.io", all}, {"mill-road.hens.dedyn.io", all}, {"oak-street.hens.dedyn.io", all}}
-		if diff := cmp.Diff(want, w.last(), same()); diff != "" {
+		w.runFor(d, 50*time.Second)
+		want := []HostRecord{{"hens.dedyn.io", all}, {"hill-farm.hens.dedyn.io", all}, {"mill-lane.hens.dedyn.io", all}, {"mill-road.hens.dedyn.io", all}, {"oak-street.hens.dedyn.io", all}}
+		if diff := cmp.Diff(want, w.lastUpdate(), addrComparer()); diff != "" {
 			t.Error(diff)
 		}
-		if own := d.OwnNames(); !slices.Equal(own, []string{"hens.dedyn.io", "hill-farm.hens.dedyn.io", "mill-road.hens.dedyn.io", "oak-street.hens.dedyn.io"}) {
+		if own := d.PrimaryHostNames(); !slices.Equal(own, []string{"hens.dedyn.io", "hill-farm.hens.dedyn.io", "mill-road.hens.dedyn.io", "oak-street.hens.dedyn.io"}) {
 			t.Errorf("people are told %q", own)
 		}
-		if boxes, known := d.BoxesFor("mill-lane.hens.dedyn.io"); !known || !slices.Equal(boxes, w.boxes[:1]) {
+		if boxes, known := d.BoxesForHost("mill-lane.hens.dedyn.io"); !known || !slices.Equal(boxes, w.boxes[:1]) {
 			t.Errorf("the old name leads to %v", boxes)
 		}
 		for _, name := range []string{"b", "c", "d", "e"} {
 			rename(name)
 		}
-		w.run(d, 50*time.Second)
-		if last := w.last(); !slices.ContainsFunc(last, func(h Host) bool { return h.Name == "mill-lane.hens.dedyn.io" && h.Addrs == nil }) {
+		w.runFor(d, 50*time.Second)
+		if last := w.lastUpdate(); !slices.ContainsFunc(last, func(h HostRecord) bool { return h.Name == "mill-lane.hens.dedyn.io" && h.Addrs == nil }) {
 			t.Errorf("the first name was not taken back: %v", last)
 		}
 	})
 }
 
 // Rule: one knock in vain does not move the name of a house that is in reach.
-func TestOneLostPacketMovesNothing(t *testing.T) {
+func TestManager_ToleratesOneFailedProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.open[addr(1)], w.open[addr(2)] = true, true
-		w.set()
-		d := w.domain(w.boxes[0])
-		d.round(t.Context())
-		w.open[addr(2)] = false
-		d.round(t.Context())
-		w.open[addr(2)] = true
-		d.round(t.Context())
-		if len(w.written) != 1 {
-			t.Errorf("written %d times", len(w.written))
+		w := newTestEnv(t)
+		w.reachable[testAddr(1)], w.reachable[testAddr(2)] = true, true
+		w.setDomain()
+		d := w.newManager(w.boxes[0])
+		d.checkAndUpdate(t.Context())
+		w.reachable[testAddr(2)] = false
+		d.checkAndUpdate(t.Context())
+		w.reachable[testAddr(2)] = true
+		d.checkAndUpdate(t.Context())
+		if len(w.updates) != 1 {
+			t.Errorf("written %d times", len(w.updates))
 		}
-		w.open[addr(2)] = false
-		d.round(t.Context())
-		d.round(t.Context())
-		if got := w.last()[0].Addrs; !slices.Equal(got, []netip.Addr{addr(1)}) {
+		w.reachable[testAddr(2)] = false
+		d.checkAndUpdate(t.Context())
+		d.checkAndUpdate(t.Context())
+		if got := w.lastUpdate()[0].Addrs; !slices.Equal(got, []netip.Addr{testAddr(1)}) {
 			t.Errorf("a closed door stays: %v", got)
 		}
 	})
 }
 
-func TestOnlyOneBoxWrites(t *testing.T) {
+func TestManager_OnlyResponsibleBoxUpdates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.open[addr(1)] = true
-		w.set()
-		w.leads = false
-		d := w.domain(w.boxes[0])
-		w.run(d, time.Minute)
-		if len(w.written) != 0 {
+		w := newTestEnv(t)
+		w.reachable[testAddr(1)] = true
+		w.setDomain()
+		w.isLeader = false
+		d := w.newManager(w.boxes[0])
+		w.runFor(d, time.Minute)
+		if len(w.updates) != 0 {
 			t.Error("a box wrote that does not lead")
 		}
 		// Two houses burn, nobody leads: whoever is left writes.
-		w.some = false
+		w.hasLeader = false
 		for _, b := range w.boxes[1:] {
-			w.state[b] = p2p.None
+			w.linkStates[b] = p2p.LinkDown
 		}
-		w.run(d, time.Minute)
-		if len(w.written) != 1 {
-			t.Errorf("the last house wrote %d times", len(w.written))
+		w.runFor(d, time.Minute)
+		if len(w.updates) != 1 {
+			t.Errorf("the last house wrote %d times", len(w.updates))
 		}
 	})
 }
 
-func TestTroublesAreTold(t *testing.T) {
+func TestManager_ReportsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.set()
-		d := w.domain(w.boxes[0])
-		expect := func(want Trouble) {
+		w := newTestEnv(t)
+		w.setDomain()
+		d := w.newManager(w.boxes[0])
+		expect := func(want Problem) {
 			t.Helper()
-			d.round(t.Context())
-			d.round(t.Context())
-			if got := d.Report().Trouble; got != want {
+			d.checkAndUpdate(t.Context())
+			d.checkAndUpdate(t.Context())
+			if got := d.LatestReport().Problem; got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}
-		expect(Nobody)
-		if len(w.written) != 0 {
+		expect(ProblemNoHouseReachable)
+		if len(w.updates) != 0 {
 			t.Error("the name was taken from all houses")
 		}
-		w.open[addr(1)] = true
-		w.refuse = ErrToken
-		expect(TokenRefused)
-		w.refuse = errors.New("no route")
-		time.Sleep(maxWait) // what failed is tried again
-		expect(NotWritten)
-		w.refuse = nil
-		time.Sleep(maxWait)
-		expect(NoTrouble)
-		w.looked = []netip.Addr{addr(99)}
-		expect(Elsewhere)
+		w.reachable[testAddr(1)] = true
+		w.providerErr = ErrTokenRejected
+		expect(ProblemTokenRejected)
+		w.providerErr = errors.New("no route")
+		time.Sleep(maxRetryDelay) // what failed is tried again
+		expect(ProblemUpdateFailed)
+		w.providerErr = nil
+		time.Sleep(maxRetryDelay)
+		expect(NoProblem)
+		w.lookupResult = []netip.Addr{testAddr(99)}
+		expect(ProblemResolvesElsewhere)
 	})
 }
 
 // Rule: after a theft the keepers are asked for another token, until they give one: the
 // box that is gone knew the old one.
-func TestAStolenBoxKnewTheToken(t *testing.T) {
+func TestManager_ReportsStolenToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.set()
-		w.open[addr(1)] = true
-		d := w.domain(w.boxes[0])
-		expect := func(when string, want Trouble) {
+		w := newTestEnv(t)
+		w.setDomain()
+		w.reachable[testAddr(1)] = true
+		d := w.newManager(w.boxes[0])
+		expect := func(when string, want Problem) {
 			t.Helper()
 			time.Sleep(time.Hour)
-			d.round(t.Context())
-			d.round(t.Context())
-			if got := d.Report().Trouble; got != want {
+			d.checkAndUpdate(t.Context())
+			d.checkAndUpdate(t.Context())
+			if got := d.LatestReport().Problem; got != want {
 				t.Errorf("%s: got %q, want %q", when, got, want)
 			}
 		}
-		expect("before", NoTrouble)
+		expect("before", NoProblem)
 		lost, _ := w.roster.Box(w.boxes[2])
-		theft, err := w.roster.Apply(roster.NewStolen(roster.GoneBody{
+		theft, err := w.roster.Apply(roster.NewDeclareStolen(roster.RemoveBody{
 			Circle: w.roster.Circle(), Box: lost.ID, Rev: lost.Rev, Time: time.Now().UnixMilli(),
-		}, key(t, 101), key(t, 102)))
+		}, testKey(t, 101), testKey(t, 102)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		w.roster = theft
-		expect("after the theft", TokenStolen)
-		w.set()
-		expect("with another token", NoTrouble)
+		expect("after the theft", ProblemTokenStolen)
+		w.setDomain()
+		expect("with another token", NoProblem)
 		friend, _ := w.roster.Box(w.boxes[1])
-		w.roster, err = w.roster.Apply(roster.NewPart(roster.PartBody{
-			Circle: w.roster.Circle(), Boxes: []roster.Lost{{Box: friend.ID, Rev: friend.Rev}}, Time: time.Now().UnixMilli(),
-		}, key(t, 101)))
+		w.roster, err = w.roster.Apply(roster.NewSplit(roster.SplitBody{
+			Circle: w.roster.Circle(), Boxes: []roster.BoxRevision{{Box: friend.ID, Rev: friend.Rev}}, Time: time.Now().UnixMilli(),
+		}, testKey(t, 101)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		expect("after a parting", TokenStolen)
+		expect("after a parting", ProblemTokenStolen)
 	})
 }
 
-func TestSettingsAreChecked(t *testing.T) {
-	good := Settings{Domain: "hens.example.org", Provider: RFC2136, Server: "192.0.2.1", KeyName: "k", Key: "a2V5"}
+func TestSettings_RejectsInvalidValues(t *testing.T) {
+	good := Settings{Domain: "hens.example.org", Provider: ProviderRFC2136, NameServer: "192.0.2.1", TSIGKeyName: "k", TSIGSecret: "a2V5"}
 	for name, change := range map[string]func(*Settings){
 		"no name":       func(s *Settings) { s.Domain = "" },
 		"one label":     func(s *Settings) { s.Domain = "hens" },
@@ -416,63 +416,63 @@ func TestSettingsAreChecked(t *testing.T) {
 		"other zone":    func(s *Settings) { s.Zone = "example.com" },
 		"half a label":  func(s *Settings) { s.Zone = "ens.example.org" },
 		"no provider":   func(s *Settings) { s.Provider = "x" },
-		"no token":      func(s *Settings) { s.Provider = DeSEC },
-		"no server":     func(s *Settings) { s.Server = "" },
-		"bad key":       func(s *Settings) { s.Key = "%" },
+		"no token":      func(s *Settings) { s.Provider = ProviderDeSEC },
+		"no server":     func(s *Settings) { s.NameServer = "" },
+		"bad key":       func(s *Settings) { s.TSIGSecret = "%" },
 		"line break":    func(s *Settings) { s.Email = "a@b\nc" },
-		"authority":     func(s *Settings) { s.Authority = "http://x/" },
-		"authority key": func(s *Settings) { s.Roots = "x" },
+		"authority":     func(s *Settings) { s.ACMEDirectoryURL = "http://x/" },
+		"authority key": func(s *Settings) { s.RootCAs = "x" },
 	} {
 		s := good
 		change(&s)
-		s.clean()
-		err := s.check()
+		s.normalize()
+		err := s.validate()
 		if e, ok := errors.AsType[*SettingError](err); !ok || !strings.HasSuffix(e.Error(), "Nothing was changed.") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	good.clean()
-	if err := good.check(); err != nil || good.Server != "192.0.2.1:53" || good.Zone != "hens.example.org" {
+	good.normalize()
+	if err := good.validate(); err != nil || good.NameServer != "192.0.2.1:53" || good.Zone != "hens.example.org" {
 		t.Errorf("good settings: %v, %+v", err, good)
 	}
 }
 
-func TestARefusedTokenChangesNothing(t *testing.T) {
-	w := newWorld(t)
-	w.refuse = ErrToken
-	err := w.domain(w.boxes[0]).Set(t.Context(), Settings{Domain: "hens.dedyn.io", Provider: DeSEC, Token: "t"})
+func TestSetSettings_StoresNothingIfTokenRejected(t *testing.T) {
+	w := newTestEnv(t)
+	w.providerErr = ErrTokenRejected
+	err := w.newManager(w.boxes[0]).SetSettings(t.Context(), Settings{Domain: "hens.dedyn.io", Provider: ProviderDeSEC, Token: "t"})
 	if e, ok := errors.AsType[*SettingError](err); !ok || !strings.Contains(e.Error(), "desec.io refuses") {
 		t.Errorf("%v", err)
 	}
-	if len(w.vault.all) != 0 {
+	if len(w.vault.entries) != 0 {
 		t.Error("something was kept")
 	}
 }
 
-func TestNobodyKnocksElsewhereForOthers(t *testing.T) {
-	w := newWorld(t)
-	d := w.domain(w.boxes[0])
+func TestProbe_AllowsOnlyAnnouncedPublicAddresses(t *testing.T) {
+	w := newTestEnv(t)
+	d := w.newManager(w.boxes[0])
 	for _, tc := range []struct {
 		box  ident.BoxID
 		at   string
 		want bool
 	}{
-		{w.boxes[1], addr(2).String(), true}, {w.boxes[1], addr(3).String(), false},
-		{w.boxes[1], "192.168.1.5", false}, {key(t, 9).BoxID(), addr(2).String(), false},
+		{w.boxes[1], testAddr(2).String(), true}, {w.boxes[1], testAddr(3).String(), false},
+		{w.boxes[1], "192.168.1.5", false}, {testKey(t, 9).BoxID(), testAddr(2).String(), false},
 	} {
-		if got := d.mayKnock(tc.box, netip.MustParseAddr(tc.at)); got != tc.want {
+		if got := d.isProbeAllowed(tc.box, netip.MustParseAddr(tc.at)); got != tc.want {
 			t.Errorf("%s at %s: %v", tc.box.Short(), tc.at, got)
 		}
 	}
 }
 
 // desec.io as its documentation has it: a free name is taken, addresses are replaced.
-func TestDesec(t *testing.T) {
-	var asked []string
-	var sets []desecSet
+func TestDeSECProvider_CreatesZoneAndSetsAddresses(t *testing.T) {
+	var requests []string
+	var sets []desecRRSet
 	taken := false
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked = append(asked, r.Method+" "+r.URL.Path)
+		requests = append(requests, r.Method+" "+r.URL.Path)
 		body, _ := io.ReadAll(r.Body)
 		switch {
 		case r.Header.Get("Authorization") != "Token right":
@@ -497,33 +497,33 @@ func TestDesec(t *testing.T) {
 	}))
 	defer srv.Close()
 	s := Settings{}
-	p := &desecProvider{zone: "hens.dedyn.io", token: "right", api: srv.URL}
+	p := &desecProvider{zone: "hens.dedyn.io", token: "right", baseURL: srv.URL}
 	for range 2 {
 		if err := p.Prepare(t.Context(), &s); err != nil || s.MinTTL != 120 {
 			t.Fatalf("%v, %d s", err, s.MinTTL)
 		}
 	}
-	if want := []string{"GET /domains/hens.dedyn.io/", "POST /domains/", "GET /domains/hens.dedyn.io/"}; !slices.Equal(asked, want) {
-		t.Errorf("asked %q", asked)
+	if want := []string{"GET /domains/hens.dedyn.io/", "POST /domains/", "GET /domains/hens.dedyn.io/"}; !slices.Equal(requests, want) {
+		t.Errorf("asked %q", requests)
 	}
-	if err := p.Point(t.Context(), []Host{{"hens.dedyn.io", []netip.Addr{addr(1)}}, {"oak.hens.dedyn.io", nil}}, 2*time.Minute); err != nil {
+	if err := p.SetAddresses(t.Context(), []HostRecord{{"hens.dedyn.io", []netip.Addr{testAddr(1)}}, {"oak.hens.dedyn.io", nil}}, 2*time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	want := []desecSet{{"", "A", 120, []string{"198.51.100.1"}}, {"oak", "A", 120, []string{}}}
+	want := []desecRRSet{{"", "A", 120, []string{"198.51.100.1"}}, {"oak", "A", 120, []string{}}}
 	if d := cmp.Diff(want, sets); d != "" {
 		t.Error(d)
 	}
 	taken = false
-	if err := (&desecProvider{"foxes.dedyn.io", "right", srv.URL}).Prepare(t.Context(), &s); !errors.Is(err, ErrTaken) {
+	if err := (&desecProvider{"foxes.dedyn.io", "right", srv.URL}).Prepare(t.Context(), &s); !errors.Is(err, ErrDomainUnavailable) {
 		t.Errorf("a name of others: %v", err)
 	}
-	if err := (&desecProvider{"hens.dedyn.io", "wrong", srv.URL}).Prepare(t.Context(), &s); !errors.Is(err, ErrToken) {
+	if err := (&desecProvider{"hens.dedyn.io", "wrong", srv.URL}).Prepare(t.Context(), &s); !errors.Is(err, ErrTokenRejected) {
 		t.Errorf("a wrong token: %v", err)
 	}
 }
 
 // A signed update says all at once, and a wrong key is told from a lost server.
-func TestUpdates(t *testing.T) {
+func TestRFC2136Provider_SendsSignedUpdate(t *testing.T) {
 	const secret = "a2V5a2V5a2V5a2V5a2V5a2V5a2V5a2V5"
 	got := make(chan *dns.Msg, 1)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -543,10 +543,10 @@ func TestUpdates(t *testing.T) {
 	})}
 	go srv.ActivateAndServe() // ends with Shutdown
 	defer srv.Shutdown()
-	s := Settings{Domain: "hens.example.org", Provider: RFC2136, Server: l.Addr().String(), KeyName: "k", Key: secret}
-	s.clean()
+	s := Settings{Domain: "hens.example.org", Provider: ProviderRFC2136, NameServer: l.Addr().String(), TSIGKeyName: "k", TSIGSecret: secret}
+	s.normalize()
 	p := NewProvider(s)
-	if err := p.Point(t.Context(), []Host{{"hens.example.org", []netip.Addr{addr(1), netip.MustParseAddr("2001:db8::1")}}}, time.Minute); err != nil {
+	if err := p.SetAddresses(t.Context(), []HostRecord{{"hens.example.org", []netip.Addr{testAddr(1), netip.MustParseAddr("2001:db8::1")}}}, time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	var lines []string
@@ -563,12 +563,12 @@ func TestUpdates(t *testing.T) {
 	if !slices.Equal(lines, want) {
 		t.Errorf("update: %q", lines)
 	}
-	s.Key = "eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4"
-	if err := NewProvider(s).Prepare(t.Context(), &s); !errors.Is(err, ErrToken) {
+	s.TSIGSecret = "eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4"
+	if err := NewProvider(s).Prepare(t.Context(), &s); !errors.Is(err, ErrTokenRejected) {
 		t.Errorf("a wrong key: %v", err)
 	}
-	s.Server = "127.0.0.1:1"
-	if err := NewProvider(s).Prepare(t.Context(), &s); err == nil || errors.Is(err, ErrToken) {
+	s.NameServer = "127.0.0.1:1"
+	if err := NewProvider(s).Prepare(t.Context(), &s); err == nil || errors.Is(err, ErrTokenRejected) {
 		t.Errorf("no server: %v", err)
 	}
 }

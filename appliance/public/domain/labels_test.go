@@ -11,52 +11,52 @@ import (
 )
 
 // Rule: all other names lead to the circle once it can have sites, and a house gives way to a site of its name.
-func TestNamesOfSites(t *testing.T) {
-	w := newWorld(t)
-	d, level2 := w.domain(w.boxes[0]), false
-	d.cfg.Sites = func() bool { return level2 }
-	s := Settings{Domain: "hens.test", Provider: DeSEC, Token: "t"}
-	if err := d.Set(t.Context(), s); err != nil {
+func TestManager_PublishesWildcardAndYieldsLabelsToSites(t *testing.T) {
+	w := newTestEnv(t)
+	d, level2 := w.newManager(w.boxes[0]), false
+	d.cfg.SitesEnabled = func() bool { return level2 }
+	s := Settings{Domain: "hens.test", Provider: ProviderDeSEC, Token: "t"}
+	if err := d.SetSettings(t.Context(), s); err != nil {
 		t.Fatal(err)
 	}
 	records := func() map[string]int {
 		all := map[string]int{}
-		for _, h := range d.hosts(s, map[ident.BoxID][]netip.Addr{w.boxes[0]: {addr(1)}, w.boxes[1]: {addr(2)}}) {
-			all[relative(h.Name, s.Domain)] = len(h.Addrs)
+		for _, h := range d.desiredHosts(s, map[ident.BoxID][]netip.Addr{w.boxes[0]: {testAddr(1)}, w.boxes[1]: {testAddr(2)}}) {
+			all[relativeName(h.Name, s.Domain)] = len(h.Addrs)
 		}
 		return all
 	}
-	if _, ok := d.Below("eggs.hens.test"); ok || len(records()) != 4 {
+	if _, ok := d.SiteLabel("eggs.hens.test"); ok || len(records()) != 4 {
 		t.Errorf("beside a box of the first release: %v, %v", ok, records())
 	}
 
 	level2 = true
-	d.cfg.Site = func(name string) bool {
+	d.cfg.IsSiteName = func(name string) bool {
 		return name == "oak-street" || name == "hill-farm" || name == "hill-farm-house"
 	}
 	want := map[string]int{"": 2, "*": 2, "mill-lane": 1, "oak-street": 0, "oak-street-house": 1, "hill-farm": 0, "hill-farm-house-house": 2}
 	if diff := cmp.Diff(want, records()); diff != "" {
 		t.Error(diff)
 	}
-	if got, want := d.Names(), []string{"hens.test", "hill-farm-house-house.hens.test", "mill-lane.hens.test", "oak-street-house.hens.test"}; !slices.Equal(got, want) {
+	if got, want := d.HostNames(), []string{"hens.test", "hill-farm-house-house.hens.test", "mill-lane.hens.test", "oak-street-house.hens.test"}; !slices.Equal(got, want) {
 		t.Errorf("the pages are at %q, want %q", got, want)
 	}
 	for host, want := range map[string]bool{
 		"eggs.hens.test": true, "oak-street.hens.test": true, "oak-street-house.hens.test": false, "mill-lane.hens.test": false,
 		"hens.test": false, "a.eggs.hens.test": false, "chickhens.test": false,
 	} {
-		if _, ok := d.Below(host); ok != want {
+		if _, ok := d.SiteLabel(host); ok != want {
 			t.Errorf("a site may have %s: %v", host, ok)
 		}
 	}
 
-	d.cfg.Rests = func(b ident.BoxID) bool { return b == w.boxes[0] }
+	d.cfg.IsTrafficExhausted = func(b ident.BoxID) bool { return b == w.boxes[0] }
 	one := records()
-	d.cfg.Rests = func(ident.BoxID) bool { return true }
+	d.cfg.IsTrafficExhausted = func(ident.BoxID) bool { return true }
 	if one["*"] != 1 || one[""] != 2 || records()["*"] != 2 {
 		t.Errorf("one house rests: %v; all do: %v", one, records())
 	}
-	if s.Provider = ByHand; d.Set(t.Context(), s) != nil || d.Wild() {
+	if s.Provider = ProviderManual; d.SetSettings(t.Context(), s) != nil || d.HasWildcard() {
 		t.Error("a name that is pointed by hand has no wildcard")
 	}
 }

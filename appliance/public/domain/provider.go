@@ -16,73 +16,73 @@ import (
 )
 
 var (
-	// ErrToken says that the provider refuses our token or key.
-	ErrToken = errors.New("domain: the provider refuses the token")
-	// ErrTaken says that the provider does not give us the name.
-	ErrTaken = errors.New("domain: the name is not to be had")
-	// ErrMayNotTake says that our token may look after names, and take no new one.
-	ErrMayNotTake = errors.New("domain: the token may take no name")
+	// ErrTokenRejected says that the provider refuses our token or key.
+	ErrTokenRejected = errors.New("domain: the provider refuses the token")
+	// ErrDomainUnavailable says that the provider does not give us the name.
+	ErrDomainUnavailable = errors.New("domain: the name is not to be had")
+	// ErrCreateNotPermitted says that our token may look after names, and take no new one.
+	ErrCreateNotPermitted = errors.New("domain: the token may take no name")
 )
 
-// SlowError says that the provider wants to hear nothing more for a while.
-type SlowError struct{ Wait time.Duration }
+// RateLimitError says that the provider wants to hear nothing more for a while.
+type RateLimitError struct{ RetryAfter time.Duration }
 
 // Error tells how long.
-func (e *SlowError) Error() string {
-	return fmt.Sprintf("domain: the provider wants to be left alone for %v", e.Wait)
+func (e *RateLimitError) Error() string {
+	return fmt.Sprintf("domain: the provider wants to be left alone for %v", e.RetryAfter)
 }
 
-// Host is a name and all its addresses; without any it has none.
-type Host struct {
+// HostRecord is a name and all its addresses; without any it has none.
+type HostRecord struct {
 	Name  string // full, without the dot at the end
 	Addrs []netip.Addr
 }
 
-// Provider keeps the records of a name.
-type Provider interface {
+// DNSProvider keeps the records of a name.
+type DNSProvider interface {
 	// Prepare asks whether the provider takes our word for the name, and takes the name
 	// where it is given away. It fills in what the provider prescribes.
 	Prepare(ctx context.Context, s *Settings) error
-	// Point replaces all addresses of the hosts. The errors wrap ErrToken, or are of the way there.
-	Point(ctx context.Context, hosts []Host, ttl time.Duration) error
-	// Challenges puts records by which an authority sees that the name is ours; nil: it cannot.
-	Challenges() Challenges
+	// SetAddresses replaces all addresses of the hosts. The errors wrap ErrTokenRejected, or are of the way there.
+	SetAddresses(ctx context.Context, hosts []HostRecord, ttl time.Duration) error
+	// ChallengeProvider puts records by which an authority sees that the name is ours; nil: it cannot.
+	ChallengeProvider() DNSChallengeProvider
 }
 
-// Challenges is what package certs needs of a provider.
-type Challenges interface {
+// DNSChallengeProvider is what package certs needs of a provider.
+type DNSChallengeProvider interface {
 	libdns.RecordAppender
 	libdns.RecordDeleter
 }
 
 // NewProvider returns the provider that settings name.
-func NewProvider(s Settings) Provider {
+func NewProvider(s Settings) DNSProvider {
 	switch s.Provider {
-	case DeSEC:
-		return &desecProvider{zone: s.Zone, token: s.Token, api: desecAPI}
-	case RFC2136:
-		return &updates{s}
+	case ProviderDeSEC:
+		return &desecProvider{zone: s.Zone, token: s.Token, baseURL: desecAPIURL}
+	case ProviderRFC2136:
+		return &rfc2136Provider{s}
 	}
-	return byHand{}
+	return manualProvider{}
 }
 
-type byHand struct{}
+type manualProvider struct{}
 
-func (byHand) Prepare(context.Context, *Settings) error           { return nil }
-func (byHand) Point(context.Context, []Host, time.Duration) error { return nil }
-func (byHand) Challenges() Challenges                             { return nil }
+func (manualProvider) Prepare(context.Context, *Settings) error                        { return nil }
+func (manualProvider) SetAddresses(context.Context, []HostRecord, time.Duration) error { return nil }
+func (manualProvider) ChallengeProvider() DNSChallengeProvider                         { return nil }
 
-// updates is a name server that takes signed updates (RFC 2136, RFC 8945).
-type updates struct{ s Settings }
+// rfc2136Provider is a name server that takes signed updates (RFC 2136, RFC 8945).
+type rfc2136Provider struct{ settings Settings }
 
 // Prepare removes a record that is not there: it needs the same right as all that follows.
-func (u *updates) Prepare(ctx context.Context, _ *Settings) error {
-	return u.Point(ctx, []Host{{Name: "redhen-was-here." + u.s.Domain}}, time.Minute)
+func (u *rfc2136Provider) Prepare(ctx context.Context, _ *Settings) error {
+	return u.SetAddresses(ctx, []HostRecord{{Name: "redhen-was-here." + u.settings.Domain}}, time.Minute)
 }
 
-func (u *updates) Point(ctx context.Context, hosts []Host, ttl time.Duration) error {
+func (u *rfc2136Provider) SetAddresses(ctx context.Context, hosts []HostRecord, ttl time.Duration) error {
 	msg := new(dns.Msg)
-	msg.SetUpdate(dns.Fqdn(u.s.Zone))
+	msg.SetUpdate(dns.Fqdn(u.settings.Zone))
 	for _, h := range hosts {
 		name := dns.Fqdn(h.Name)
 		msg.RemoveRRset([]dns.RR{
@@ -104,32 +104,34 @@ func (u *updates) Point(ctx context.Context, hosts []Host, ttl time.Duration) er
 			msg.Insert(rrs)
 		}
 	}
-	return u.send(ctx, msg)
+	return u.sendUpdate(ctx, msg)
 }
 
-func (u *updates) send(ctx context.Context, msg *dns.Msg) error {
-	key := dns.Fqdn(u.s.KeyName)
-	msg.SetTsig(key, dns.Fqdn(u.s.KeyAlg), 300, time.Now().Unix())
-	c := &dns.Client{Net: "tcp", TsigSecret: map[string]string{key: u.s.Key}}
-	m, _, err := c.ExchangeContext(ctx, msg, u.s.Server)
+func (u *rfc2136Provider) sendUpdate(ctx context.Context, msg *dns.Msg) error {
+	key := dns.Fqdn(u.settings.TSIGKeyName)
+	msg.SetTsig(key, dns.Fqdn(u.settings.TSIGAlgorithm), 300, time.Now().Unix())
+	c := &dns.Client{Net: "tcp", TsigSecret: map[string]string{key: u.settings.TSIGSecret}}
+	m, _, err := c.ExchangeContext(ctx, msg, u.settings.NameServer)
 	switch {
 	case m != nil && (m.Rcode == dns.RcodeNotAuth || m.Rcode == dns.RcodeRefused):
-		return fmt.Errorf("%w: %s", ErrToken, dns.RcodeToString[m.Rcode])
+		return fmt.Errorf("%w: %s", ErrTokenRejected, dns.RcodeToString[m.Rcode])
 	case err != nil:
-		return fmt.Errorf("domain: ask %s: %w", u.s.Server, err)
+		return fmt.Errorf("domain: ask %s: %w", u.settings.NameServer, err)
 	case m.Rcode != dns.RcodeSuccess:
-		return fmt.Errorf("domain: %s answered %s", u.s.Server, dns.RcodeToString[m.Rcode])
+		return fmt.Errorf("domain: %s answered %s", u.settings.NameServer, dns.RcodeToString[m.Rcode])
 	}
 	return nil
 }
 
-func (u *updates) Challenges() Challenges {
-	return &rfc2136.Provider{KeyName: u.s.KeyName, KeyAlg: u.s.KeyAlg, Key: u.s.Key, Server: u.s.Server}
+func (u *rfc2136Provider) ChallengeProvider() DNSChallengeProvider {
+	return &rfc2136.Provider{KeyName: u.settings.TSIGKeyName, KeyAlg: u.settings.TSIGAlgorithm, Key: u.settings.TSIGSecret, Server: u.settings.NameServer}
 }
 
-func (d *desecProvider) Challenges() Challenges { return &desec.Provider{Token: d.token} }
+func (d *desecProvider) ChallengeProvider() DNSChallengeProvider {
+	return &desec.Provider{Token: d.token}
+}
 
-// relative is the part of a name before its zone, empty for the zone itself.
-func relative(name, zone string) string {
+// relativeName is the part of a name before its zone, empty for the zone itself.
+func relativeName(name, zone string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(name, zone), ".")
 }

@@ -21,46 +21,46 @@ import (
 	"redhen/provision/p2p"
 )
 
-// Protocol is that of the streams from a door to the box that serves.
-const Protocol = "/redhen/visitor/1"
+// ForwardProtocol is that of the streams from a door to the box that serves.
+const ForwardProtocol = "/redhen/visitor/1"
 
 // Limits of one door. Zero values mean the default.
 type Limits struct {
-	Open      int           // connections at a time; 512
-	PerSource int           // of one address (IPv6: one /64); 64
-	PerBox    int           // passed to one other box; 128
-	Hello     time.Duration // to say whom; 5 s
-	Idle      time.Duration // without a byte either way; 5 minutes
+	MaxConns          int           // connections at a time; 512
+	MaxConnsPerSource int           // of one address (IPv6: one /64); 64
+	MaxConnsPerBox    int           // passed to one other box; 128
+	HelloTimeout      time.Duration // to say whom; 5 s
+	IdleTimeout       time.Duration // without a byte either way; 5 minutes
 }
 
-func (l *Limits) fill() {
+func (l *Limits) applyDefaults() {
 	def := func(n *int, d int) {
 		if *n == 0 {
 			*n = d
 		}
 	}
-	def(&l.Open, 512)
-	def(&l.PerSource, 64)
-	def(&l.PerBox, 128)
-	if l.Hello == 0 {
-		l.Hello = 5 * time.Second
+	def(&l.MaxConns, 512)
+	def(&l.MaxConnsPerSource, 64)
+	def(&l.MaxConnsPerBox, 128)
+	if l.HelloTimeout == 0 {
+		l.HelloTimeout = 5 * time.Second
 	}
-	if l.Idle == 0 {
-		l.Idle = 5 * time.Minute
+	if l.IdleTimeout == 0 {
+		l.IdleTimeout = 5 * time.Minute
 	}
 }
 
 // Route says who serves a name.
 type Route struct {
-	// Known: the name is one of ours. Others are hung up on.
-	Known bool
+	// IsKnownHost: the name is one of ours. Others are hung up on.
+	IsKnownHost bool
 	// Boxes serve it, the best first; this one may be among them.
 	Boxes []ident.BoxID
-	// House is how many of Boxes, the first, are of the house that the name asks for. They
+	// NumPreferred is how many of Boxes, the first, are of the house that the name asks for. They
 	// come before the box that the visitor was at last.
-	House int
-	// Guests says that the name is a site's. Its visitors leave a quarter of all connections to the circle's people.
-	Guests bool
+	NumPreferred int
+	// IsSite says that the name is a site's. Its visitors leave a quarter of all connections to the circle's people.
+	IsSite bool
 }
 
 // Config is what a Door stands on. Key and Route are needed.
@@ -68,30 +68,30 @@ type Config struct {
 	Key ident.Key // answers knocks
 	// Route says who serves a name that a client asked for.
 	Route func(name string) Route
-	// Open opens a stream to a box; nil: nothing is passed on. (*p2p.Host).Open fits.
-	Open func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	// Here takes the connections that this box serves; nil: none.
-	Here *Listener
-	// Carries is asked before bytes of another box go to a client, and may hold them back; guest: see Route.Guests. nil: nothing does.
-	Carries func(ctx context.Context, to netip.Addr, n int, guest bool) error
-	// Flooded hears, at most once an hour, that many visitors are turned away.
-	Flooded func(Flood)
+	// OpenStream opens a stream to a box; nil: nothing is passed on. (*p2p.Host).Open fits.
+	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
+	// LocalListener takes the connections that this box serves; nil: none.
+	LocalListener *Listener
+	// Throttle is asked before bytes of another box go to a client, and may hold them back; guest: see Route.IsSite. nil: nothing does.
+	Throttle func(ctx context.Context, to netip.Addr, n int, isSite bool) error
+	// OnFlood hears, at most once an hour, that many visitors are turned away.
+	OnFlood func(FloodReport)
 	Limits  Limits
 	Logger  *slog.Logger     // nil: none
 	Now     func() time.Time // nil: time.Now
 }
 
-// Door takes connections. It is safe for concurrent use.
-type Door struct {
-	cfg    Config
-	self   ident.BoxID
-	knocks *knocks
-	count  *count
-	habits *habits
+// Proxy takes connections. It is safe for concurrent use.
+type Proxy struct {
+	cfg            Config
+	self           ident.BoxID
+	probeResponder *probeServer
+	limiter        *connLimiter
+	affinity       *affinityTable
 }
 
-// NewDoor returns a Door; it serves what Serve is given.
-func NewDoor(cfg Config) (*Door, error) {
+// NewProxy returns a Door; it serves what Serve is given.
+func NewProxy(cfg Config) (*Proxy, error) {
 	if cfg.Key.IsZero() || cfg.Route == nil {
 		return nil, errors.New("ingress: key and route are required")
 	}
@@ -101,20 +101,20 @@ func NewDoor(cfg Config) (*Door, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	cfg.Limits.fill()
-	k, err := newKnocks(cfg.Key)
+	cfg.Limits.applyDefaults()
+	k, err := newProbeServer(cfg.Key)
 	if err != nil {
 		return nil, err
 	}
-	return &Door{cfg: cfg, self: cfg.Key.BoxID(), knocks: k, count: newCount(cfg), habits: newHabits(cfg.Now)}, nil
+	return &Proxy{cfg: cfg, self: cfg.Key.BoxID(), probeResponder: k, limiter: newConnLimiter(cfg), affinity: newAffinityTable(cfg.Now)}, nil
 }
 
 // Serve takes connections from l until ctx ends, then closes all and returns nil.
-func (d *Door) Serve(ctx context.Context, l net.Listener) error {
-	ctx, end := context.WithCancel(ctx)
+func (d *Proxy) Serve(ctx context.Context, l net.Listener) error {
+	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	defer end()
+	defer cancel()
 	stop := context.AfterFunc(ctx, func() { l.Close() })
 	defer stop()
 	for {
@@ -134,62 +134,62 @@ func (d *Door) Serve(ctx context.Context, l net.Listener) error {
 			continue
 		}
 		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // zero is a source like any other
-		leave, ok := d.count.enter(from.Addr())
+		release, ok := d.limiter.acquireConn(from.Addr())
 		if !ok {
-			hangUp(c)
+			resetConn(c)
 			continue
 		}
 		wg.Go(func() {
-			defer leave()
+			defer release()
 			defer context.AfterFunc(ctx, func() { c.Close() })()
-			d.receive(ctx, c, from)
+			d.handleConn(ctx, c, from)
 		})
 	}
 }
 
-// Refused is how many connections were turned away since the start.
-func (d *Door) Refused() int {
-	d.count.mu.Lock()
-	defer d.count.mu.Unlock()
-	return d.count.all
+// RefusedCount is how many connections were turned away since the start.
+func (d *Proxy) RefusedCount() int {
+	d.limiter.mu.Lock()
+	defer d.limiter.mu.Unlock()
+	return d.limiter.totalRefusals
 }
 
-// hangUp closes without keeping anything of the connection in the kernel.
-func hangUp(c net.Conn) {
+// resetConn closes without keeping anything of the connection in the kernel.
+func resetConn(c net.Conn) {
 	if tcp, ok := c.(*net.TCPConn); ok {
 		tcp.SetLinger(0) // an ordinary close is as good
 	}
 	c.Close()
 }
 
-// receive hears whom a client wants and brings it there.
-func (d *Door) receive(ctx context.Context, c net.Conn, from netip.AddrPort) {
+// handleConn hears whom a client wants and brings it there.
+func (d *Proxy) handleConn(ctx context.Context, c net.Conn, from netip.AddrPort) {
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(d.cfg.Limits.Hello))
-	h, err := readHello(c)
+	c.SetDeadline(time.Now().Add(d.cfg.Limits.HelloTimeout))
+	h, err := readClientHello(c)
 	if err != nil {
-		d.count.rude(from.Addr())
-		hangUp(c)
+		d.limiter.recordInvalidConn(from.Addr())
+		resetConn(c)
 		return
 	}
-	if h.name == knockName {
-		d.knocks.answer(ctx, replay(c, h.raw))
+	if h.serverName == probeServerName {
+		d.probeResponder.serveProbe(ctx, newReplayConn(c, h.rawBytes))
 		return
 	}
-	route := d.cfg.Route(h.name)
-	if !route.Known {
-		d.count.rude(from.Addr())
-		hangUp(c)
+	route := d.cfg.Route(h.serverName)
+	if !route.IsKnownHost {
+		d.limiter.recordInvalidConn(from.Addr())
+		resetConn(c)
 		return
 	}
-	if route.Guests {
-		leave, ok := d.count.guest()
+	if route.IsSite {
+		release, ok := d.limiter.acquireSiteConn()
 		if !ok {
-			hangUp(c)
+			resetConn(c)
 			return
 		}
-		defer leave()
+		defer release()
 	}
 	c.SetDeadline(time.Time{})
-	d.pass(ctx, c, from, h, route)
+	d.forward(ctx, c, from, h, route)
 }

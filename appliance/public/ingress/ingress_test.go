@@ -24,66 +24,66 @@ import (
 	"redhen/provision/p2p"
 )
 
-const marker = "the hens sleep in the barn"
+const pageMarker = "the hens sleep in the barn"
 
-// stream is a TCP connection in the place of a stream between boxes.
-type stream struct {
+// tappedStream is a TCP connection in the place of a stream between boxes.
+type tappedStream struct {
 	*net.TCPConn
-	tap *tap
+	recorder *trafficRecorder
 }
 
-func (s stream) Reset() error { return s.Close() }
-func (s stream) Write(b []byte) (int, error) {
-	s.tap.note(b)
+func (s tappedStream) Reset() error { return s.Close() }
+func (s tappedStream) Write(b []byte) (int, error) {
+	s.recorder.record(b)
 	return s.TCPConn.Write(b)
 }
-func (s stream) Read(b []byte) (int, error) {
+func (s tappedStream) Read(b []byte) (int, error) {
 	n, err := s.TCPConn.Read(b)
-	s.tap.note(b[:n])
+	s.recorder.record(b[:n])
 	return n, err
 }
 
-// tap sees all that passes between boxes.
-type tap struct {
-	mu  sync.Mutex
-	all bytes.Buffer
+// trafficRecorder sees all that passes between boxes.
+type trafficRecorder struct {
+	mu       sync.Mutex
+	captured bytes.Buffer
 }
 
-func (t *tap) note(b []byte) {
+func (t *trafficRecorder) record(b []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.all.Write(b)
+	t.captured.Write(b)
 }
 
-func (t *tap) saw(s string) bool {
+func (t *trafficRecorder) contains(s string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return bytes.Contains(t.all.Bytes(), []byte(s))
+	return bytes.Contains(t.captured.Bytes(), []byte(s))
 }
 
-// house is a box that serves.
-type house struct {
-	brought atomic.Bool // its last visitor
-	id      ident.BoxID
-	name    string
-	here    *Listener
-	serves  atomic.Bool
-	dark    atomic.Bool
+// testHouse is a box that serves.
+type testHouse struct {
+	lastForwarded atomic.Bool // its last visitor
+	id            ident.BoxID
+	name          string
+	listener      *Listener
+	serving       atomic.Bool
+	offline       atomic.Bool
 }
 
-// village is a door and the houses behind it.
-type village struct {
-	t      *testing.T
-	ctx    context.Context
-	tap    tap
-	houses []*house
-	cert   tls.Certificate
-	door   *Door
-	at     string
-	floods chan Flood
+// testEnv is a door and the houses behind it.
+type testEnv struct {
+	t         *testing.T
+	ctx       context.Context
+	recorder  trafficRecorder
+	houses    []*testHouse
+	cert      tls.Certificate
+	proxy     *Proxy
+	proxyAddr string
+	floods    chan FloodReport
 }
 
-func boxKey(t *testing.T, b byte) ident.Key {
+func testKey(t *testing.T, b byte) ident.Key {
 	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{b}, 32))
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func boxKey(t *testing.T, b byte) ident.Key {
 	return k
 }
 
-func certificate(t *testing.T, names ...string) tls.Certificate {
+func newTestCertificate(t *testing.T, names ...string) tls.Certificate {
 	pub, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -104,33 +104,33 @@ func certificate(t *testing.T, names ...string) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}
 }
 
-func newVillage(t *testing.T, limits Limits, names ...string) *village {
-	ctx, end := context.WithCancel(t.Context())
-	v := &village{t: t, ctx: ctx, cert: certificate(t, "hens.test"), floods: make(chan Flood, 8)}
+func newTestEnv(t *testing.T, limits Limits, names ...string) *testEnv {
+	ctx, cancel := context.WithCancel(t.Context())
+	v := &testEnv{t: t, ctx: ctx, cert: newTestCertificate(t, "hens.test"), floods: make(chan FloodReport, 8)}
 	var wg sync.WaitGroup
-	t.Cleanup(func() { end(); wg.Wait() })
+	t.Cleanup(func() { cancel(); wg.Wait() })
 	for i, n := range names {
-		h := &house{id: boxKey(t, byte(i+1)).BoxID(), name: n}
-		h.serves.Store(true)
-		h.here = NewListener(func(name string, acme bool) bool { return h.serves.Load() && name == "hens.test" })
+		h := &testHouse{id: testKey(t, byte(i+1)).BoxID(), name: n}
+		h.serving.Store(true)
+		h.listener = NewListener(func(name string, acme bool) bool { return h.serving.Load() && name == "hens.test" })
 		srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			io.WriteString(w, strings.Join([]string{h.name, r.RemoteAddr, r.Proto, marker}, "|"))
+			io.WriteString(w, strings.Join([]string{h.name, r.RemoteAddr, r.Proto, pageMarker}, "|"))
 		})}
 		srv.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
-			h.brought.Store(Brought(c))
+			h.lastForwarded.Store(IsForwarded(c))
 			return ctx
 		}
 		wg.Go(func() {
-			srv.Serve(tls.NewListener(h.here, &tls.Config{Certificates: []tls.Certificate{v.cert}, NextProtos: []string{"h2", "http/1.1"}}))
+			srv.Serve(tls.NewListener(h.listener, &tls.Config{Certificates: []tls.Certificate{v.cert}, NextProtos: []string{"h2", "http/1.1"}}))
 		})
 		t.Cleanup(func() { srv.Close() })
 		v.houses = append(v.houses, h)
 	}
 	var err error
-	v.door, err = NewDoor(Config{
-		Key: boxKey(t, 99), Limits: limits, Open: v.open, Flooded: func(f Flood) { v.floods <- f },
+	v.proxy, err = NewProxy(Config{
+		Key: testKey(t, 99), Limits: limits, OpenStream: v.openStream, OnFlood: func(f FloodReport) { v.floods <- f },
 		Route: func(name string) Route {
-			r := Route{Known: name == "hens.test"}
+			r := Route{IsKnownHost: name == "hens.test"}
 			for _, h := range v.houses {
 				r.Boxes = append(r.Boxes, h.id)
 			}
@@ -144,15 +144,15 @@ func newVillage(t *testing.T, limits Limits, names ...string) *village {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v.at = l.Addr().String()
-	wg.Go(func() { v.door.Serve(ctx, l) })
+	v.proxyAddr = l.Addr().String()
+	wg.Go(func() { v.proxy.Serve(ctx, l) })
 	return v
 }
 
-// open connects the door with a house.
-func (v *village) open(_ context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
-	i := slices.IndexFunc(v.houses, func(h *house) bool { return h.id == to })
-	if protocol != Protocol || v.houses[i].dark.Load() {
+// openStream connects the door with a house.
+func (v *testEnv) openStream(_ context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
+	i := slices.IndexFunc(v.houses, func(h *testHouse) bool { return h.id == to })
+	if protocol != ForwardProtocol || v.houses[i].offline.Load() {
 		return nil, errors.New("no link")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -164,22 +164,22 @@ func (v *village) open(_ context.Context, to ident.BoxID, protocol string) (p2p.
 		c, err := l.Accept()
 		if err == nil {
 			defer c.Close()
-			v.houses[i].here.Receive(v.ctx, "", stream{c.(*net.TCPConn), &v.tap})
+			v.houses[i].listener.HandleStream(v.ctx, "", tappedStream{c.(*net.TCPConn), &v.recorder})
 		}
 	}()
 	c, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		return nil, err
 	}
-	return stream{c.(*net.TCPConn), &v.tap}, nil
+	return tappedStream{c.(*net.TCPConn), &v.recorder}, nil
 }
 
-// visit opens the page and returns its fields; it uses the address from which it came.
-func (v *village) visit() (fields []string, from string, err error) {
+// fetchPage opens the page and returns its fields; it uses the address from which it came.
+func (v *testEnv) fetchPage() (fields []string, from string, err error) {
 	tr := &http.Transport{
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			c, err := new(net.Dialer).DialContext(ctx, "tcp", v.at)
+			c, err := new(net.Dialer).DialContext(ctx, "tcp", v.proxyAddr)
 			if err == nil {
 				from = c.LocalAddr().String()
 			}
@@ -196,67 +196,67 @@ func (v *village) visit() (fields []string, from string, err error) {
 	return strings.Split(string(b), "|"), from, err
 }
 
-func TestADoorPassesVisitorsOnAndSeesNothing(t *testing.T) {
-	v := newVillage(t, Limits{}, "mill", "oak")
-	got, from, err := v.visit()
+func TestProxy_ForwardsWithoutSeeingPlaintext(t *testing.T) {
+	v := newTestEnv(t, Limits{}, "mill", "oak")
+	got, from, err := v.fetchPage()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"mill", from, "HTTP/2.0", marker}; !slices.Equal(got, want) {
+	if want := []string{"mill", from, "HTTP/2.0", pageMarker}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if !v.houses[0].brought.Load() {
+	if !v.houses[0].lastForwarded.Load() {
 		t.Error("the house takes the visitor for one at its own door")
 	}
-	if v.tap.saw(marker) || v.tap.saw("HTTP/2.0") {
+	if v.recorder.contains(pageMarker) || v.recorder.contains("HTTP/2.0") {
 		t.Error("the door saw the page in clear")
 	}
-	if !v.tap.saw("hens.test") {
+	if !v.recorder.contains("hens.test") {
 		t.Error("nothing passed the tap: the test is broken")
 	}
 }
 
-func TestAnotherHouseServesWhenOneCannot(t *testing.T) {
-	v := newVillage(t, Limits{}, "mill", "oak", "hill")
-	v.houses[0].dark.Store(true)
-	v.houses[1].serves.Store(false)
-	if got, _, err := v.visit(); err != nil || got[0] != "hill" {
+func TestProxy_FailsOverToAnotherHouse(t *testing.T) {
+	v := newTestEnv(t, Limits{}, "mill", "oak", "hill")
+	v.houses[0].offline.Store(true)
+	v.houses[1].serving.Store(false)
+	if got, _, err := v.fetchPage(); err != nil || got[0] != "hill" {
 		t.Fatalf("got %q, %v", got, err)
 	}
 	// Whoever was at a house stays there while it serves.
-	v.houses[0].dark.Store(false)
-	if got, _, err := v.visit(); err != nil || got[0] != "hill" {
+	v.houses[0].offline.Store(false)
+	if got, _, err := v.fetchPage(); err != nil || got[0] != "hill" {
 		t.Errorf("led away from hill: %q, %v", got, err)
 	}
-	v.houses[2].serves.Store(false)
-	if got, _, err := v.visit(); err != nil || got[0] != "mill" {
+	v.houses[2].serving.Store(false)
+	if got, _, err := v.fetchPage(); err != nil || got[0] != "mill" {
 		t.Errorf("hill stopped: %q, %v", got, err)
 	}
 }
 
 // Rule: a visitor stays at one house, but a house's name leads to that house.
-func TestAHousesNameComesBeforeHabit(t *testing.T) {
-	v := newVillage(t, Limits{}, "mill", "oak", "elm")
+func TestProxy_PrefersNamedHouseOverAffinity(t *testing.T) {
+	v := newTestEnv(t, Limits{}, "mill", "oak", "elm")
 	mill, oak, elm := v.houses[0].id, v.houses[1].id, v.houses[2].id
 	all, from := []ident.BoxID{mill, oak, elm}, netip.MustParseAddr("192.0.2.1")
-	v.door.habits.note(from, elm)
+	v.proxy.affinity.record(from, elm)
 	for _, c := range []struct {
-		house int
-		want  []ident.BoxID
+		numPreferred int
+		want         []ident.BoxID
 	}{
 		{0, []ident.BoxID{elm, mill, oak}},
 		{1, all},
 		{2, all},
 		{3, []ident.BoxID{elm, mill, oak}},
 	} {
-		if got := v.door.order(from, Route{Known: true, Boxes: all, House: c.house}); !slices.Equal(got, c.want) {
-			t.Errorf("%d boxes of the house: %v, want %v", c.house, got, c.want)
+		if got := v.proxy.orderBoxes(from, Route{IsKnownHost: true, Boxes: all, NumPreferred: c.numPreferred}); !slices.Equal(got, c.want) {
+			t.Errorf("%d boxes of the house: %v, want %v", c.numPreferred, got, c.want)
 		}
 	}
 }
 
-func TestStrangeAndSlowClientsAreCut(t *testing.T) {
-	v := newVillage(t, Limits{Hello: 300 * time.Millisecond}, "mill")
+func TestProxy_DisconnectsInvalidAndSlowClients(t *testing.T) {
+	v := newTestEnv(t, Limits{HelloTimeout: 300 * time.Millisecond}, "mill")
 	for name, talk := range map[string]func(net.Conn){
 		"silent":       func(net.Conn) {},
 		"http":         func(c net.Conn) { io.WriteString(c, "GET / HTTP/1.1\r\nHost: hens.test\r\n\r\n") },
@@ -272,7 +272,7 @@ func TestStrangeAndSlowClientsAreCut(t *testing.T) {
 			}
 		},
 	} {
-		c, err := net.Dial("tcp", v.at)
+		c, err := net.Dial("tcp", v.proxyAddr)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -288,105 +288,105 @@ func TestStrangeAndSlowClientsAreCut(t *testing.T) {
 		}
 		c.Close()
 	}
-	if _, _, err := v.visit(); err != nil {
+	if _, _, err := v.fetchPage(); err != nil {
 		t.Errorf("afterwards nobody comes in: %v", err)
 	}
 }
 
-func TestOneSourceCannotTakeAllRoom(t *testing.T) {
-	c := newCount(Config{Limits: Limits{Open: 10, PerSource: 3, PerBox: 1}, Now: time.Now})
+func TestConnLimiter_EnforcesLimits(t *testing.T) {
+	c := newConnLimiter(Config{Limits: Limits{MaxConns: 10, MaxConnsPerSource: 3, MaxConnsPerBox: 1}, Now: time.Now})
 	a, b := netip.MustParseAddr("203.0.113.7"), netip.MustParseAddr("2001:db8::1")
-	var leave []func()
+	var releases []func()
 	for i := range 5 {
-		l, ok := c.enter(a)
+		l, ok := c.acquireConn(a)
 		if want := i < 3; ok != want {
 			t.Fatalf("connection %d of one source: %v", i, ok)
 		}
 		if ok {
-			leave = append(leave, l)
+			releases = append(releases, l)
 		}
 	}
-	if _, ok := c.enter(b); !ok {
+	if _, ok := c.acquireConn(b); !ok {
 		t.Error("another source was kept out")
 	}
-	if _, ok := c.enter(netip.MustParseAddr("2001:db8::2")); !ok {
+	if _, ok := c.acquireConn(netip.MustParseAddr("2001:db8::2")); !ok {
 		t.Error("the same /64 was kept out too early")
 	}
-	for _, l := range leave {
+	for _, l := range releases {
 		l()
 	}
-	if _, ok := c.enter(a); !ok {
+	if _, ok := c.acquireConn(a); !ok {
 		t.Error("the source was not forgiven")
 	}
 	for i := range 20 {
-		c.enter(netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}))
+		c.acquireConn(netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}))
 	}
-	if c.open != 10 {
-		t.Errorf("%d open, want 10", c.open)
+	if c.openConns != 10 {
+		t.Errorf("%d open, want 10", c.openConns)
 	}
-	if _, ok := c.pass("x", false); !ok {
+	if _, ok := c.acquireBoxConn("x", false); !ok {
 		t.Error("the first to a box was refused")
 	}
-	if _, ok := c.pass("x", false); ok {
+	if _, ok := c.acquireBoxConn("x", false); ok {
 		t.Error("a second to a box that takes one")
 	}
 }
 
-func TestAFloodIsToldOnceAnHour(t *testing.T) {
+func TestConnLimiter_ReportsFloodOncePerHour(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
-	told := make(chan Flood, 10)
-	c := newCount(Config{Limits: Limits{Open: 1, PerSource: 1}, Now: func() time.Time { return now }, Flooded: func(f Flood) { told <- f }})
+	reports := make(chan FloodReport, 10)
+	c := newConnLimiter(Config{Limits: Limits{MaxConns: 1, MaxConnsPerSource: 1}, Now: func() time.Time { return now }, OnFlood: func(f FloodReport) { reports <- f }})
 	from := netip.MustParseAddr("203.0.113.7")
-	c.enter(from)
+	c.acquireConn(from)
 	flood := func() {
-		for range 3 * floodIs {
-			c.enter(from)
+		for range 3 * floodThreshold {
+			c.acquireConn(from)
 		}
 	}
 	flood()
-	if f := <-told; f.Refused != floodIs {
+	if f := <-reports; f.Refused != floodThreshold {
 		t.Errorf("told of %d", f.Refused)
 	}
-	now = now.Add(floodAgain / 2)
+	now = now.Add(floodReportInterval / 2)
 	flood()
-	now = now.Add(floodAgain)
+	now = now.Add(floodReportInterval)
 	flood()
-	<-told
+	<-reports
 	select {
-	case f := <-told:
+	case f := <-reports:
 		t.Errorf("told once more: %v", f)
 	case <-time.After(50 * time.Millisecond):
 	}
 }
 
-func TestASourceThatOnlyDisturbsWaits(t *testing.T) {
+func TestConnLimiter_BlocksAbusiveSourceTemporarily(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
-	c := newCount(Config{Limits: Limits{Open: 9, PerSource: 9}, Now: func() time.Time { return now }})
+	c := newConnLimiter(Config{Limits: Limits{MaxConns: 9, MaxConnsPerSource: 9}, Now: func() time.Time { return now }})
 	from := netip.MustParseAddr("203.0.113.7")
-	for range maxRude {
-		leave, ok := c.enter(from)
+	for range maxInvalidConns {
+		release, ok := c.acquireConn(from)
 		if !ok {
 			t.Fatal("refused too early")
 		}
-		c.rude(from)
-		leave()
+		c.recordInvalidConn(from)
+		release()
 	}
-	if _, ok := c.enter(from); ok {
+	if _, ok := c.acquireConn(from); ok {
 		t.Error("it may go on")
 	}
-	now = now.Add(floodIn)
-	if _, ok := c.enter(from); !ok {
+	now = now.Add(floodWindow)
+	if _, ok := c.acquireConn(from); !ok {
 		t.Error("it was not forgiven")
 	}
 }
 
-func TestKnock(t *testing.T) {
-	v := newVillage(t, Limits{})
-	at := netip.MustParseAddrPort(v.at)
-	if err := Knock(t.Context(), at, boxKey(t, 99).BoxID()); err != nil {
+func TestProbe_VerifiesBoxKey(t *testing.T) {
+	v := newTestEnv(t, Limits{})
+	at := netip.MustParseAddrPort(v.proxyAddr)
+	if err := Probe(t.Context(), at, testKey(t, 99).BoxID()); err != nil {
 		t.Error(err)
 	}
-	if err := Knock(t.Context(), at, boxKey(t, 98).BoxID()); !errors.Is(err, ErrOther) {
+	if err := Probe(t.Context(), at, testKey(t, 98).BoxID()); !errors.Is(err, ErrWrongServer) {
 		t.Errorf("for another box: %v", err)
 	}
 }
@@ -394,7 +394,7 @@ func TestKnock(t *testing.T) {
 func FuzzHello(f *testing.F) {
 	c, s := net.Pipe()
 	go func() { tls.Client(c, &tls.Config{ServerName: "hens.test", NextProtos: []string{"h2"}}).Handshake() }()
-	good := make([]byte, maxHello)
+	good := make([]byte, maxClientHelloSize)
 	n, err := s.Read(good)
 	if err != nil {
 		f.Fatal(err)
@@ -403,11 +403,11 @@ func FuzzHello(f *testing.F) {
 	f.Add(good[:n])
 	f.Add([]byte{22, 3, 1, 0, 1, 1})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		h, err := readHello(bytes.NewReader(b))
-		if err == nil && (h.name == "" || !bytes.HasPrefix(b, h.raw) || len(h.raw) > maxHello) {
-			t.Errorf("%q: %d bytes of %d kept", h.name, len(h.raw), len(b))
+		h, err := readClientHello(bytes.NewReader(b))
+		if err == nil && (h.serverName == "" || !bytes.HasPrefix(b, h.rawBytes) || len(h.rawBytes) > maxClientHelloSize) {
+			t.Errorf("%q: %d bytes of %d kept", h.serverName, len(h.rawBytes), len(b))
 		}
-		if bytes.Equal(b, good[:n]) && (err != nil || h.name != "hens.test" || h.acme()) {
+		if bytes.Equal(b, good[:n]) && (err != nil || h.serverName != "hens.test" || h.isACMEChallenge()) {
 			t.Errorf("a good greeting: %+v %v", h, err)
 		}
 	})
@@ -417,20 +417,20 @@ func FuzzPrelude(f *testing.F) {
 	f.Add([]byte{0, 0, 0, 1, 0xa0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		l := NewListener(func(string, bool) bool { return false })
-		l.Receive(t.Context(), "", &said{r: bytes.NewReader(b)})
+		l.HandleStream(t.Context(), "", &cannedStream{r: bytes.NewReader(b)})
 	})
 }
 
-// said is a stream that says one thing.
-type said struct {
+// cannedStream is a stream that says one thing.
+type cannedStream struct {
 	r io.Reader
 }
 
-func (s *said) Read(b []byte) (int, error)       { return s.r.Read(b) }
-func (s *said) Write(b []byte) (int, error)      { return len(b), nil }
-func (s *said) Close() error                     { return nil }
-func (s *said) CloseWrite() error                { return nil }
-func (s *said) Reset() error                     { return nil }
-func (s *said) SetDeadline(time.Time) error      { return nil }
-func (s *said) SetReadDeadline(time.Time) error  { return nil }
-func (s *said) SetWriteDeadline(time.Time) error { return nil }
+func (s *cannedStream) Read(b []byte) (int, error)       { return s.r.Read(b) }
+func (s *cannedStream) Write(b []byte) (int, error)      { return len(b), nil }
+func (s *cannedStream) Close() error                     { return nil }
+func (s *cannedStream) CloseWrite() error                { return nil }
+func (s *cannedStream) Reset() error                     { return nil }
+func (s *cannedStream) SetDeadline(time.Time) error      { return nil }
+func (s *cannedStream) SetReadDeadline(time.Time) error  { return nil }
+func (s *cannedStream) SetWriteDeadline(time.Time) error { return nil }

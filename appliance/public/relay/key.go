@@ -12,13 +12,13 @@ import (
 	"redhen/provision/statedir"
 )
 
-// loadKey reads the key of a relay, and makes one at the first start.
-func loadKey(dir string) (ident.Key, error) {
-	path := filepath.Join(dir, statedir.Key)
+// loadOrCreateKey reads the key of a relay, and makes one at the first start.
+func loadOrCreateKey(dir string) (ident.Key, error) {
+	path := filepath.Join(dir, statedir.KeyFile)
 	b, err := atomicfile.Read(path, 4<<10)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return makeKey(path)
+		return createKey(path)
 	case err != nil:
 		return ident.Key{}, fmt.Errorf("read box key: %w", err)
 	}
@@ -29,7 +29,7 @@ func loadKey(dir string) (ident.Key, error) {
 	return key, nil
 }
 
-func makeKey(path string) (ident.Key, error) {
+func createKey(path string) (ident.Key, error) {
 	key, err := ident.NewKey(nil)
 	if err != nil {
 		return ident.Key{}, err

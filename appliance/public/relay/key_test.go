@@ -8,20 +8,20 @@ import (
 	"redhen/provision/statedir"
 )
 
-func TestTheKeyStays(t *testing.T) {
+func TestLoadOrCreateKey_PersistsKey(t *testing.T) {
 	dir := t.TempDir()
-	first, err := loadKey(dir)
+	first, err := loadOrCreateKey(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := loadKey(dir)
+	again, err := loadOrCreateKey(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if first.BoxID() != again.BoxID() {
 		t.Errorf("got %s at the second start, want %s", again.BoxID(), first.BoxID())
 	}
-	fi, err := os.Stat(filepath.Join(dir, statedir.Key))
+	fi, err := os.Stat(filepath.Join(dir, statedir.KeyFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,13 +30,13 @@ func TestTheKeyStays(t *testing.T) {
 	}
 }
 
-func TestABrokenKeyIsNotReplaced(t *testing.T) {
+func TestLoadOrCreateKey_KeepsCorruptFile(t *testing.T) {
 	dir := t.TempDir()
-	path := filepath.Join(dir, statedir.Key)
+	path := filepath.Join(dir, statedir.KeyFile)
 	if err := os.WriteFile(path, []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if k, err := loadKey(dir); err == nil {
+	if k, err := loadOrCreateKey(dir); err == nil {
 		t.Fatalf("garbage read as %v", k)
 	}
 	if b, _ := os.ReadFile(path); string(b) != "garbage" {

@@ -12,10 +12,10 @@ import (
 )
 
 // Rule: a relay keeps its name over a restart, runs once on a directory, and tells figures.
-func TestARelayRuns(t *testing.T) {
+func TestRelay_KeepsIDAndServesMetrics(t *testing.T) {
 	cfg := Config{
-		Dir: t.TempDir(), Listen: netip.MustParseAddr("127.0.0.1"), Metrics: "127.0.0.1:0",
-		Circles: []ident.CircleID{ident.CircleID(strings.Repeat("ab", 16))},
+		StateDir: t.TempDir(), ListenIP: netip.MustParseAddr("127.0.0.1"), MetricsAddr: "127.0.0.1:0",
+		AllowedCircles: []ident.CircleID{ident.CircleID(strings.Repeat("ab", 16))},
 	}
 	var names []ident.BoxID
 	for range 2 {
@@ -26,14 +26,14 @@ func TestARelayRuns(t *testing.T) {
 		if _, err := Open(cfg); err == nil {
 			t.Error("two relays on one directory")
 		}
-		name, port := r.Name()
+		name, port := r.IDAndPort()
 		if names = append(names, name); port == 0 {
 			t.Error("no port")
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- r.Run(ctx) }()
-		resp, err := http.Get("http://" + r.metrics.Addr().String())
+		resp, err := http.Get("http://" + r.metricsListener.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,7 +50,7 @@ func TestARelayRuns(t *testing.T) {
 	if names[0] != names[1] {
 		t.Errorf("names %v", names)
 	}
-	if _, err := Open(Config{Dir: t.TempDir()}); err == nil {
+	if _, err := Open(Config{StateDir: t.TempDir()}); err == nil {
 		t.Error("a relay for nobody")
 	}
 }

@@ -7,38 +7,38 @@ import (
 	"redhen/provision/seed"
 )
 
-// keepCard leaves the settings on the card, for whoever corrects a wrong letter there, until
+// wipeCardWhenDone leaves the settings on the card, for whoever corrects a wrong letter there, until
 // the box is in a circle or has run for a month. Then it wipes their secrets.
-func (s *Start) keepCard(ctx context.Context) {
+func (s *Setup) wipeCardWhenDone(ctx context.Context) {
 	if s.cfg.Card == nil {
 		return
 	}
-	before := s.cfg.Circle.Claimed() // then a file that is not understood is a new one
+	claimedAtStart := s.cfg.Circle.IsClaimed() // then a file that is not understood is a new one
 	day := time.NewTicker(24 * time.Hour)
 	defer day.Stop()
 	for {
-		news := s.cfg.News()
-		if s.cfg.Circle.Claimed() {
-			s.onCard(func() []seed.Problem { return seed.Wipe(s.cfg.Card, s.cfg.Data, !before) })
+		changed := s.cfg.CircleChanged()
+		if s.cfg.Circle.IsClaimed() {
+			s.runCardOperation(func() []seed.Problem { return seed.WipeSecrets(s.cfg.Card, s.cfg.SeedStore, !claimedAtStart) })
 			return
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-news:
+		case <-changed:
 		case <-day.C:
-			s.onCard(func() []seed.Problem { return seed.Age(s.cfg.Card, s.cfg.Data) })
+			s.runCardOperation(func() []seed.Problem { return seed.RecordUptimeDay(s.cfg.Card, s.cfg.SeedStore) })
 		}
 	}
 }
 
-// onCard does something with the card and what is kept of it, and notes what goes wrong.
-func (s *Start) onCard(do func() []seed.Problem) {
+// runCardOperation does something with the card and what is kept of it, and notes what goes wrong.
+func (s *Setup) runCardOperation(op func() []seed.Problem) {
 	s.mu.Lock()
-	problems := do()
+	problems := op()
 	s.mu.Unlock()
 	for _, p := range problems {
 		s.cfg.Logger.Warn("card", "problem", p.String())
-		s.note(Problem{Found: p})
+		s.addProblem(Problem{SeedProblem: p})
 	}
 }

@@ -20,102 +20,102 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// fake is a circle without other boxes. It takes what it is told to take.
-type fake struct {
-	mu      sync.Mutex // guards what follows
-	claimed bool
-	me      roster.Box
-	found   []string
-	joined  []seed.Seed
-	reset   []string
-	errs    []error // answers, one a call; then nil
-	steps   []pair.Progress
-	block   bool // JoinGift waits for its context
-	news    chan struct{}
+// fakeCircle is a circle without other boxes. It takes what it is told to take.
+type fakeCircle struct {
+	mu            sync.Mutex // guards what follows
+	claimed       bool
+	self          roster.Box
+	createCalls   []string
+	joinCalls     []seed.Seed
+	resetCalls    []string
+	nextErrs      []error // answers, one a call; then nil
+	progressSteps []pair.JoinProgress
+	blockJoin     bool // JoinGift waits for its context
+	changed       chan struct{}
 }
 
-func newFake() *fake { return &fake{news: make(chan struct{})} }
+func newFakeCircle() *fakeCircle { return &fakeCircle{changed: make(chan struct{})} }
 
-func (f *fake) Claimed() bool {
+func (f *fakeCircle) IsClaimed() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.claimed
 }
 
-func (f *fake) claim() {
+func (f *fakeCircle) markClaimed() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.claimed = true
-	close(f.news)
-	f.news = make(chan struct{})
+	close(f.changed)
+	f.changed = make(chan struct{})
 }
 
-func (f *fake) News() <-chan struct{} {
+func (f *fakeCircle) News() <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.news
+	return f.changed
 }
 
-func (f *fake) Self() roster.Box { return f.me }
+func (f *fakeCircle) Self() roster.Box { return f.self }
 
-func (f *fake) Accounts() ([]circlestate.Account, error) {
+func (f *fakeCircle) Accounts() ([]circlestate.Account, error) {
 	return []circlestate.Account{{ID: "a", Name: "anna"}, {ID: "b", Name: "ben"}}, nil
 }
 
-// answer notes a call and returns the next error.
-func (f *fake) answer(note func()) error {
+// recordCall notes a call and returns the next error.
+func (f *fakeCircle) recordCall(record func()) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	note()
-	if len(f.errs) == 0 {
+	record()
+	if len(f.nextErrs) == 0 {
 		return nil
 	}
-	err := f.errs[0]
-	f.errs = f.errs[1:]
+	err := f.nextErrs[0]
+	f.nextErrs = f.nextErrs[1:]
 	return err
 }
 
-func (f *fake) Found(_ context.Context, name string, place circle.Place, p circle.Person) error {
-	err := f.answer(func() {
-		f.found = append(f.found, strings.Join([]string{name, place.House, place.Box, p.Login, p.Password}, "/"))
+func (f *fakeCircle) Create(_ context.Context, name string, place circle.BoxLocation, p circle.UserDetails) error {
+	err := f.recordCall(func() {
+		f.createCalls = append(f.createCalls, strings.Join([]string{name, place.House, place.Box, p.Login, p.Password}, "/"))
 	})
 	if err == nil {
-		f.claim()
+		f.markClaimed()
 	}
 	return err
 }
 
-func (f *fake) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.Progress)) error {
-	for _, p := range f.steps {
+func (f *fakeCircle) JoinGift(ctx context.Context, s seed.Seed, progress func(pair.JoinProgress)) error {
+	for _, p := range f.progressSteps {
 		progress(p)
 	}
-	if f.block {
+	if f.blockJoin {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	err := f.answer(func() { f.joined = append(f.joined, s) })
+	err := f.recordCall(func() { f.joinCalls = append(f.joinCalls, s) })
 	if err == nil {
-		f.claim()
+		f.markClaimed()
 	}
 	return err
 }
 
-func (f *fake) ResetPassword(_ context.Context, login, password string) error {
-	return f.answer(func() { f.reset = append(f.reset, login+"/"+password) })
+func (f *fakeCircle) ResetPassword(_ context.Context, login, password string) error {
+	return f.recordCall(func() { f.resetCalls = append(f.resetCalls, login+"/"+password) })
 }
 
-// box is a card and a box that can be started again.
-type box struct {
-	t         *testing.T
-	card, dir string
-	circle    *fake
-	snag      Snag
+// testBox is a card and a box that can be started again.
+type testBox struct {
+	t                 *testing.T
+	cardDir, stateDir string
+	circle            *fakeCircle
+	networkProblem    NetworkProblem
 }
 
-func newBox(t *testing.T, files map[string]string) *box {
-	b := &box{t: t, card: t.TempDir(), dir: t.TempDir(), circle: newFake()}
+func newTestBox(t *testing.T, files map[string]string) *testBox {
+	b := &testBox{t: t, cardDir: t.TempDir(), stateDir: t.TempDir(), circle: newFakeCircle()}
 	for name, content := range files {
-		if err := os.WriteFile(filepath.Join(b.card, name), []byte(content), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(b.cardDir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -123,12 +123,12 @@ func newBox(t *testing.T, files map[string]string) *box {
 }
 
 // start runs the box until what can happen has happened; stop ends it.
-func (b *box) start() (s *Start, stop func()) {
+func (b *testBox) start() (s *Setup, stop func()) {
 	b.t.Helper()
 	s = Open(Config{
-		Card: seed.Dir(b.card), Data: seed.Path(filepath.Join(b.dir, "seed.toml")),
-		Circle: b.circle, Self: b.circle.Self, News: b.circle.News,
-		Snag: func() Snag { return b.snag },
+		Card: seed.DirVolume(b.cardDir), SeedStore: seed.FileStore(filepath.Join(b.stateDir, "seed.toml")),
+		Circle: b.circle, SelfBox: b.circle.Self, CircleChanged: b.circle.News,
+		NetworkProblem: func() NetworkProblem { return b.networkProblem },
 	})
 	ctx, cancel := context.WithCancel(b.t.Context())
 	done := make(chan error, 1)
@@ -142,50 +142,50 @@ func (b *box) start() (s *Start, stop func()) {
 	}
 }
 
-// says checks a state.
-func says(t *testing.T, s *Start, doing Doing, text string) {
+// checkStage checks a state.
+func checkStage(t *testing.T, s *Setup, stage Stage, text string) {
 	t.Helper()
-	if st := s.State(); st.Doing != doing || !strings.Contains(st.Sentence, text) || doing != Nothing && st.Sentence == "" {
-		t.Errorf("got %q %q, want %q %q", st.Doing, st.Sentence, doing, text)
+	if st := s.State(); st.Stage != stage || !strings.Contains(st.EnglishMessage, text) || stage != StageIdle && st.EnglishMessage == "" {
+		t.Errorf("got %q %q, want %q %q", st.Stage, st.EnglishMessage, stage, text)
 	}
 }
 
-func someTicket(t *testing.T) seed.Seed {
+func newGiftSeed(t *testing.T) seed.Seed {
 	t.Helper()
-	s := seed.Seed{House: "Mill Lane", Box: "mill", Keeper: "ben", ClaimHash: seed.HashClaim("ABCD-2345")}
-	s.Ticket = seed.Secret(ticketText(t))
+	s := seed.Seed{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ben", ClaimHash: seed.HashClaimCode("ABCD-2345")}
+	s.Ticket = seed.Secret(fakeTicketText(t))
 	return s
 }
 
-func TestACircleBeginsByItsCard(t *testing.T) {
+func TestSetup_CreatesCircleFromCard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, map[string]string{"redhen.toml": "circle = \"Hens\"\nhouse = \"Mill Lane\"\nkeeper = \"anna\"\npassword = \"three brown hens\"\n"})
-		b.circle.errs = []error{errors.New("disk is busy"), account.ErrBusy}
+		b := newTestBox(t, map[string]string{"redhen.toml": "circle = \"Hens\"\nhouse = \"Mill Lane\"\nkeeper = \"anna\"\npassword = \"three brown hens\"\n"})
+		b.circle.nextErrs = []error{errors.New("disk is busy"), account.ErrHasherBusy}
 		s, stop := b.start()
-		says(t, s, Founding, "begins")
+		checkStage(t, s, StageCreatingCircle, "begins")
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		says(t, s, Nothing, "")
-		if want := "Hens/Mill Lane/Mill Lane/anna/three brown hens"; len(b.circle.found) != 3 || b.circle.found[2] != want {
-			t.Errorf("got %q, want the third to be %q", b.circle.found, want)
+		checkStage(t, s, StageIdle, "")
+		if want := "Hens/Mill Lane/Mill Lane/anna/three brown hens"; len(b.circle.createCalls) != 3 || b.circle.createCalls[2] != want {
+			t.Errorf("got %q, want the third to be %q", b.circle.createCalls, want)
 		}
 		stop()
-		if sd := s.Seed(); sd.Password != "" || sd.Circle != "Hens" {
-			t.Errorf("the password is kept: %v", sd.Password != "")
+		if sd := s.Seed(); sd.KeeperPassword != "" || sd.CircleName != "Hens" {
+			t.Errorf("the password is kept: %v", sd.KeeperPassword != "")
 		}
-		noSecret(t, b, "three brown hens")
+		checkSecretWiped(t, b, "three brown hens")
 		_, stop = b.start()
 		stop()
-		if len(b.circle.found) != 3 {
+		if len(b.circle.createCalls) != 3 {
 			t.Error("begun again at the next start")
 		}
 	})
 }
 
-// noSecret ends the test when a text is on the card or among the settings.
-func noSecret(t *testing.T, b *box, secret string) {
+// checkSecretWiped ends the test when a text is on the card or among the settings.
+func checkSecretWiped(t *testing.T, b *testBox, secret string) {
 	t.Helper()
-	for _, dir := range []string{b.card, b.dir} {
+	for _, dir := range []string{b.cardDir, b.stateDir} {
 		files, err := os.ReadDir(dir)
 		if err != nil {
 			t.Fatal(err)
@@ -199,156 +199,156 @@ func noSecret(t *testing.T, b *box, secret string) {
 	}
 }
 
-func TestNamesWithoutAPasswordWaitForAPerson(t *testing.T) {
+func TestSetup_WaitsForUserWithoutPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, map[string]string{"redhen.toml": "circle = \"Hens\"\nhouse = \"Mill Lane\"\nkeeper = \"anna\"\n"})
+		b := newTestBox(t, map[string]string{"redhen.toml": "circle = \"Hens\"\nhouse = \"Mill Lane\"\nkeeper = \"anna\"\n"})
 		s, stop := b.start()
 		defer stop()
-		says(t, s, Named, "no password")
-		if got := s.State().Names; got != (Names{Circle: "Hens", House: "Mill Lane", Keeper: "anna"}) {
+		checkStage(t, s, StageNeedsPassword, "no password")
+		if got := s.State().PresetNames; got != (PresetNames{Circle: "Hens", House: "Mill Lane", Keeper: "anna"}) {
 			t.Errorf("names %+v", got)
 		}
 		changed := s.Changed()
-		b.circle.claim() // somebody did it on the page
+		b.circle.markClaimed() // somebody did it on the page
 		<-changed
-		says(t, s, Nothing, "")
+		checkStage(t, s, StageIdle, "")
 	})
 }
 
-func TestAGiftJoinsByItself(t *testing.T) {
+func TestSetup_GiftJoinsAutomatically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sd := someTicket(t)
-		b := newBox(t, map[string]string{"redhen.toml": string(seed.Render(sd))})
-		b.circle.block = true
-		b.circle.steps = []pair.Progress{{Stage: pair.Connecting}}
+		sd := newGiftSeed(t)
+		b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(sd))})
+		b.circle.blockJoin = true
+		b.circle.progressSteps = []pair.JoinProgress{{Stage: pair.StageConnecting}}
 		s, stop := b.start()
-		says(t, s, Looking, "looking for the friend’s box")
-		if !s.HasCode() || !s.Claims("abcd 2345") || s.Claims("ABCD-2346") {
+		checkStage(t, s, StageSearching, "looking for the friend’s box")
+		if !s.HasClaimCode() || !s.MatchesClaimCode("abcd 2345") || s.MatchesClaimCode("ABCD-2346") {
 			t.Error("the code of the gift card is not known")
 		}
 		stop() // the power goes, and comes back
-		b.circle.steps = append(b.circle.steps, pair.Progress{Err: errors.New("no link")})
+		b.circle.progressSteps = append(b.circle.progressSteps, pair.JoinProgress{Err: errors.New("no link")})
 		s, stop = b.start()
-		says(t, s, Looking, "does not answer yet")
+		checkStage(t, s, StageSearching, "does not answer yet")
 		stop()
-		b.snag = Snag{Key: "snag.cable"}
+		b.networkProblem = NetworkProblem{MessageKey: "snag.cable"}
 		s, stop = b.start()
-		says(t, s, Looking, "No network cable is plugged in")
+		checkStage(t, s, StageSearching, "No network cable is plugged in")
 		stop()
-		b.circle.steps = append(b.circle.steps, pair.Progress{Stage: pair.Waiting, CircleName: "Hens", Inviter: "oak", Words: []pair.Word{{Picture: "x", Text: "hen"}}})
+		b.circle.progressSteps = append(b.circle.progressSteps, pair.JoinProgress{Stage: pair.StageWaiting, CircleName: "Hens", InviterName: "oak", VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "hen"}}})
 		s, stop = b.start()
-		says(t, s, Waiting, "found oak of the circle Hens")
-		if st := s.State(); len(st.Words) != 1 || st.Circle != "Hens" {
+		checkStage(t, s, StageAwaitingApproval, "found oak of the circle Hens")
+		if st := s.State(); len(st.VerificationWords) != 1 || st.CircleName != "Hens" {
 			t.Errorf("got %+v", st)
 		}
 		stop()
-		b.circle.block = false
+		b.circle.blockJoin = false
 		s, stop = b.start()
-		says(t, s, Nothing, "")
-		if n := len(b.circle.joined); n != 1 || !b.circle.joined[0].Equal(sd) {
+		checkStage(t, s, StageIdle, "")
+		if n := len(b.circle.joinCalls); n != 1 || !b.circle.joinCalls[0].Equal(sd) {
 			t.Errorf("joined %d times", n)
 		}
-		noSecret(t, b, string(sd.Ticket))
-		if !s.Claims("ABCD-2345") {
+		checkSecretWiped(t, b, string(sd.Ticket))
+		if !s.MatchesClaimCode("ABCD-2345") {
 			t.Error("the code of the gift card is forgotten too early")
 		}
-		s.Received()
+		s.ClearClaimCode()
 		stop()
-		if s, stop = b.start(); s.HasCode() || s.Seed().Ticket != "" {
+		if s, stop = b.start(); s.HasClaimCode() || s.Seed().Ticket != "" {
 			t.Error("what is used up comes back at the next start")
 		}
 		stop()
 	})
 }
 
-func TestARefusedGiftSaysWhy(t *testing.T) {
+func TestSetup_ReportsWhyGiftWasRefused(t *testing.T) {
 	for want, err := range map[string]error{
-		"too old": &pair.Refusal{Code: pair.Expired}, "already has a box or house": &pair.Refusal{Code: pair.NameTaken},
+		"too old": &pair.RefusalError{Code: pair.CodeTicketExpired}, "already has a box or house": &pair.RefusalError{Code: pair.CodeNameTaken},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newBox(t, map[string]string{"redhen.toml": string(seed.Render(someTicket(t)))})
-			b.circle.errs = []error{errors.New("disk is busy"), err}
+			b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(newGiftSeed(t)))})
+			b.circle.nextErrs = []error{errors.New("disk is busy"), err}
 			s, stop := b.start()
 			defer stop()
 			time.Sleep(time.Hour)
 			synctest.Wait()
-			says(t, s, Refused, want)
-			if len(b.circle.joined) != 2 {
-				t.Errorf("asked %d times, want to be refused once", len(b.circle.joined))
+			checkStage(t, s, StageRefused, want)
+			if len(b.circle.joinCalls) != 2 {
+				t.Errorf("asked %d times, want to be refused once", len(b.circle.joinCalls))
 			}
 		})
 	}
 }
 
-func TestAGiftWithoutNamesDoesNotAsk(t *testing.T) {
+func TestSetup_GiftWithoutNamesDoesNotJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sd := someTicket(t)
-		sd.Box = ""
-		b := newBox(t, map[string]string{"redhen.toml": string(seed.Render(sd))})
+		sd := newGiftSeed(t)
+		sd.BoxName = ""
+		b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(sd))})
 		s, stop := b.start()
 		defer stop()
-		says(t, s, Refused, "no name for the house or the box")
+		checkStage(t, s, StageRefused, "no name for the house or the box")
 	})
 }
 
 // A person may begin a circle while the box looks for its giver: it then stops looking.
-func TestLookingEndsWhenSomebodyClaimsTheBox(t *testing.T) {
+func TestSetup_StopsSearchingWhenClaimed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, map[string]string{"redhen.toml": string(seed.Render(someTicket(t)))})
-		b.circle.block = true
+		b := newTestBox(t, map[string]string{"redhen.toml": string(seed.EncodeTOML(newGiftSeed(t)))})
+		b.circle.blockJoin = true
 		s, stop := b.start()
 		defer stop()
-		b.circle.claim()
+		b.circle.markClaimed()
 		synctest.Wait()
-		says(t, s, Nothing, "")
+		checkStage(t, s, StageIdle, "")
 		if s.Seed().Ticket != "" {
 			t.Error("the ticket is kept")
 		}
 	})
 }
 
-func TestAForgottenPassword(t *testing.T) {
+func TestSetup_ResetsPasswordFromCard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
-		b.circle.claimed, b.circle.me.Keeper = true, "b"
-		b.circle.errs = []error{raftnode.ErrApart}
+		b := newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
+		b.circle.claimed, b.circle.self.Keeper = true, "b"
+		b.circle.nextErrs = []error{raftnode.ErrPartitioned}
 		s, stop := b.start()
-		says(t, s, Resetting, "enough houses")
+		checkStage(t, s, StageResettingPassword, "enough houses")
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		says(t, s, Nothing, "")
+		checkStage(t, s, StageIdle, "")
 		stop()
-		if got := b.circle.reset; len(got) != 2 || got[1] != "ben/three brown hens" {
+		if got := b.circle.resetCalls; len(got) != 2 || got[1] != "ben/three brown hens" {
 			t.Errorf("got %q", got)
 		}
-		noSecret(t, b, "three brown hens")
+		checkSecretWiped(t, b, "three brown hens")
 		_, stop = b.start()
 		stop()
-		if len(b.circle.reset) != 2 {
+		if len(b.circle.resetCalls) != 2 {
 			t.Error("set again at the next start")
 		}
 	})
 }
 
-func TestAForgottenPasswordIsChosenOnThePage(t *testing.T) {
+func TestSetup_AsksForNewPasswordInWebUI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, content := range []string{"please\n", "password: password\n"} { // none, and one that everybody tries
-			b := newBox(t, map[string]string{"redhen-reset.txt": content})
-			b.circle.claimed, b.circle.me.Keeper = true, "a"
-			b.circle.errs = []error{account.ErrWeak}
+			b := newTestBox(t, map[string]string{"redhen-reset.txt": content})
+			b.circle.claimed, b.circle.self.Keeper = true, "a"
+			b.circle.nextErrs = []error{account.ErrWeakPassword}
 			s, stop := b.start()
-			says(t, s, AskReset, "with the code")
+			checkStage(t, s, StageAwaitingNewPassword, "with the code")
 			stop()
 			s, stop = b.start() // it is still asked for after a restart
-			says(t, s, AskReset, "with the code")
-			b.circle.errs = nil
-			if err := s.Reset(t.Context(), "five white hens"); err != nil {
+			checkStage(t, s, StageAwaitingNewPassword, "with the code")
+			b.circle.nextErrs = nil
+			if err := s.ResetKeeperPassword(t.Context(), "five white hens"); err != nil {
 				t.Error(err)
 			}
-			if got := b.circle.reset; len(got) == 0 || got[len(got)-1] != "anna/five white hens" {
+			if got := b.circle.resetCalls; len(got) == 0 || got[len(got)-1] != "anna/five white hens" {
 				t.Errorf("got %q", got)
 			}
-			says(t, s, Nothing, "")
+			checkStage(t, s, StageIdle, "")
 			stop()
 		}
 	})
@@ -356,55 +356,55 @@ func TestAForgottenPasswordIsChosenOnThePage(t *testing.T) {
 
 // Who holds a gift in hand must not set the password of the friend who gave it, and a
 // fresh box has no password to forget.
-func TestARequestThatCannotBeMeant(t *testing.T) {
+func TestSetup_IgnoresResetOnGiftOrNewBox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
-		b.circle.claimed, b.circle.me = true, roster.Box{Keeper: "a", Gift: true}
+		b := newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
+		b.circle.claimed, b.circle.self = true, roster.Box{Keeper: "a", Gift: true}
 		s, stop := b.start()
-		if got := s.State().Told(nil); len(b.circle.reset) != 0 || len(got) != 1 || !strings.Contains(got[0], "present that nobody has taken") {
-			t.Errorf("set %q, problems %q", b.circle.reset, got)
+		if got := s.State().TranslateProblems(nil); len(b.circle.resetCalls) != 0 || len(got) != 1 || !strings.Contains(got[0], "present that nobody has taken") {
+			t.Errorf("set %q, problems %q", b.circle.resetCalls, got)
 		}
 		stop()
-		b = newBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
+		b = newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
 		s, stop = b.start()
-		b.circle.claim()
+		b.circle.markClaimed()
 		synctest.Wait()
 		stop()
-		if s.Seed().Reset.Wanted || len(b.circle.reset) != 0 {
-			t.Errorf("set %q", b.circle.reset)
+		if s.Seed().PasswordReset.Requested || len(b.circle.resetCalls) != 0 {
+			t.Errorf("set %q", b.circle.resetCalls)
 		}
 	})
 }
 
 // Whatever is on a card, the box runs and says what is wrong.
-func TestABrokenCard(t *testing.T) {
+func TestSetup_ReportsCardProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, map[string]string{"redhen.toml": "ticket = 7\nwhat is this\n", "redhen-notes.txt": "x"})
+		b := newTestBox(t, map[string]string{"redhen.toml": "ticket = 7\nwhat is this\n", "redhen-notes.txt": "x"})
 		s, stop := b.start()
-		if got := strings.Join(s.State().Told(nil), "; "); !strings.Contains(got, "redhen.toml, line 2") || !strings.Contains(got, "redhen-notes.txt") {
+		if got := strings.Join(s.State().TranslateProblems(nil), "; "); !strings.Contains(got, "redhen.toml, line 2") || !strings.Contains(got, "redhen-notes.txt") {
 			t.Errorf("got %s", got)
 		}
-		says(t, s, Nothing, "")
+		checkStage(t, s, StageIdle, "")
 		stop()
-		b.card = filepath.Join(b.card, "missing")
+		b.cardDir = filepath.Join(b.cardDir, "missing")
 		s, stop = b.start()
-		if got := s.State().Told(nil); len(got) != 1 {
+		if got := s.State().TranslateProblems(nil); len(got) != 1 {
 			t.Errorf("a card that cannot be read: %q", got)
 		}
 		stop()
-		b = newBox(t, map[string]string{"redhen.toml": "house = \"Mill Lane\"\n"})
-		b.dir = filepath.Join(b.dir, "missing")
+		b = newTestBox(t, map[string]string{"redhen.toml": "house = \"Mill Lane\"\n"})
+		b.stateDir = filepath.Join(b.stateDir, "missing")
 		s, stop = b.start()
-		if got := s.State().Told(nil); len(got) != 1 || !strings.Contains(got[0], "could not be stored") {
+		if got := s.State().TranslateProblems(nil); len(got) != 1 || !strings.Contains(got[0], "could not be stored") {
 			t.Errorf("a disk that cannot be written: %q", got)
 		}
 		stop()
 	})
 }
 
-func TestWithoutACard(t *testing.T) {
-	s := Open(Config{Data: seed.Path(filepath.Join(t.TempDir(), "seed.toml")), Circle: newFake()})
-	if st := s.State(); st.Doing != Nothing || len(st.Problems) != 0 || s.HasCode() || s.Claims("") {
+func TestSetup_IsIdleWithoutCard(t *testing.T) {
+	s := Open(Config{SeedStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), Circle: newFakeCircle()})
+	if st := s.State(); st.Stage != StageIdle || len(st.Problems) != 0 || s.HasClaimCode() || s.MatchesClaimCode("") {
 		t.Errorf("got %+v", st)
 	}
 }

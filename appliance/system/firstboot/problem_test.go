@@ -13,8 +13,8 @@ import (
 	"redhen/provision/seed"
 )
 
-// TestCardsInWords says what is wrong with the cards of package seed, letter by letter.
-func TestCardsInWords(t *testing.T) {
+// TestProblem_DescribesSampleCards says what is wrong with the cards of package seed, letter by letter.
+func TestProblem_DescribesSampleCards(t *testing.T) {
 	const unused = "the password set while writing the card is not used; set one on the box’s own page"
 	for name, want := range map[string][]string{
 		"broken": {
@@ -36,15 +36,15 @@ func TestCardsInWords(t *testing.T) {
 		if err := os.CopyFS(card, os.DirFS(filepath.Join("../../../provision/seed/testdata/cards", name))); err != nil {
 			t.Fatal(err)
 		}
-		s := Open(Config{Card: seed.Dir(card), Data: seed.Path(filepath.Join(t.TempDir(), "seed.toml"))})
-		if diff := cmp.Diff(want, s.State().Told(nil)); diff != "" {
+		s := Open(Config{Card: seed.DirVolume(card), SeedStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml"))})
+		if diff := cmp.Diff(want, s.State().TranslateProblems(nil)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
 }
 
-// TestProblemsInWords says the facts of each kind of problem.
-func TestProblemsInWords(t *testing.T) {
+// TestDescribeSeedProblem_IncludesDetails says the facts of each kind of problem.
+func TestDescribeSeedProblem_IncludesDetails(t *testing.T) {
 	wifi := "network:\n  wifis:\n    wlan0:\n      access-points:\n        "
 	for _, c := range []struct {
 		file, in string
@@ -56,7 +56,7 @@ func TestProblemsInWords(t *testing.T) {
 		{"redhen-wifi.txt", "name: a\ncolour: red", []string{"redhen-wifi.txt, line 2: this line is not understood; it begins with name, password, country or hidden, then a colon", "redhen-wifi.txt, line 1: Wi-Fi “a”: it has no password that can be read, so the box does not join it; write the word “password”, an equals sign and the password"}},
 		{"redhen-wifi.txt", "a\npassword\nmore", []string{"redhen-wifi.txt, line 3: only the first two lines are read: name and password"}},
 		{"redhen-wifi.txt", "name: a\ncountry: Germany", []string{"redhen-wifi.txt, line 2: country: a country is two letters, such as GB or DE"}},
-		{"redhen-wifi.txt", strings.Repeat("#", seed.MaxFile+1), []string{"redhen-wifi.txt: larger than 64 KiB, so it is not read"}},
+		{"redhen-wifi.txt", strings.Repeat("#", seed.MaxFileSize+1), []string{"redhen-wifi.txt: larger than 64 KiB, so it is not read"}},
 		{"redhen-wifi.txt", "\x7fELF\x00\x00\x01", []string{"redhen-wifi.txt: this is not a plain text; save it again as “plain text”, not as a document"}},
 		{"network-config", wifi + "\"caf\\xE9\": {password: short}", []string{"network-config, line 5: Wi-Fi “caf\uFFFD”: a Wi-Fi password has 8 to 63 characters"}},
 		{"network-config", wifi + "work: {auth: {key-management: eap}}", []string{"network-config, line 5: Wi-Fi “work”: this network asks who somebody is as well as for a password; redhen cannot join such networks"}},
@@ -71,8 +71,8 @@ func TestProblemsInWords(t *testing.T) {
 		{"firstrun.sh", "imager_custom set_wlan a short GB", []string{"firstrun.sh, line 1: Wi-Fi “a”: a Wi-Fi password has 8 to 63 characters"}},
 	} {
 		var got []string
-		for _, p := range parsed(t, c.file, []byte(c.in)) {
-			got = append(got, Explain(i18n.English(), p))
+		for _, p := range parseProblems(t, c.file, []byte(c.in)) {
+			got = append(got, DescribeSeedProblem(i18n.English(), p))
 		}
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%.60q: %s", c.in, diff)
@@ -80,7 +80,7 @@ func TestProblemsInWords(t *testing.T) {
 	}
 }
 
-func parsed(t *testing.T, file string, b []byte) (list []seed.Problem) {
+func parseProblems(t *testing.T, file string, b []byte) (list []seed.Problem) {
 	t.Helper()
 	switch file {
 	case "redhen-wifi.txt":
@@ -90,7 +90,7 @@ func parsed(t *testing.T, file string, b []byte) (list []seed.Problem) {
 	case "user-data":
 		_, list = seed.ParseUserData(b)
 	case "redhen.toml":
-		_, list = seed.ParseRedhen(b)
+		_, list = seed.ParseRedhenTOML(b)
 	case "firstrun.sh":
 		_, list = seed.ParseFirstRun(b)
 	default:
@@ -99,28 +99,28 @@ func parsed(t *testing.T, file string, b []byte) (list []seed.Problem) {
 	return list
 }
 
-// TestAProblemInALanguage: what the card says is in the page's language, not in English.
-func TestAProblemInALanguage(t *testing.T) {
+// TestProblem_IsTranslated: what the card says is in the page's language, not in English.
+func TestProblem_IsTranslated(t *testing.T) {
 	german, err := i18n.Parse("de", "card.wrong.key = ein Passwort hat 8 bis 63 Zeichen\ncard.in-line = {file}, Zeile {line}: {problem}\ncard.stick = Auf einem Stick: {problem}\n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := Problem{Stick: true, Found: seed.Problem{File: "redhen-wifi.txt", Line: 2, Code: seed.BadKey}}
-	if got, want := p.In(german), "Auf einem Stick: redhen-wifi.txt, Zeile 2: ein Passwort hat 8 bis 63 Zeichen"; got != want {
+	p := Problem{OnUSBStick: true, SeedProblem: seed.Problem{File: "redhen-wifi.txt", Line: 2, Code: seed.CodeInvalidWifiPassword}}
+	if got, want := p.Translate(german), "Auf einem Stick: redhen-wifi.txt, Zeile 2: ein Passwort hat 8 bis 63 Zeichen"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
 
-// TestTheSystemsStartInWords says what the system's own start found wrong.
-func TestTheSystemsStartInWords(t *testing.T) {
-	s := Open(Config{Data: seed.Path(filepath.Join(t.TempDir(), "seed.toml")), Found: []layout.Fault{
-		{Code: layout.DiskFaulty, Disk: "Extreme 55AE"}, {Code: layout.NotMoved, Disk: "Extreme 55AE", Why: "no such device"}, {Code: layout.NoSettings, Why: "bad superblock"},
+// TestProblem_DescribesBootFaults says what the system's own start found wrong.
+func TestProblem_DescribesBootFaults(t *testing.T) {
+	s := Open(Config{SeedStore: seed.FileStore(filepath.Join(t.TempDir(), "seed.toml")), BootFaults: []layout.Fault{
+		{Code: layout.FaultDiskErrors, Disk: "Extreme 55AE"}, {Code: layout.FaultMigrationFailed, Disk: "Extreme 55AE", Detail: "no such device"}, {Code: layout.FaultSettingsUnreadable, Detail: "bad superblock"},
 	}})
 	if diff := cmp.Diff([]string{
 		"Something was wrong with the file system of the disk “Extreme 55AE”. What friends keep is not affected, and what is damaged here is fetched from them. The disk may be worn out: have a new one ready.",
 		"What this box keeps was to move to the disk “Extreme 55AE”, but that does not work (no such device). Nothing is lost: all is on the card as before.",
 		"The part of the card that holds settings cannot be read (bad superblock). Nothing is lost, but settings on the card and updates do not work. The box needs another card. Before that, see that a second house has a copy of every file, or download them. Do not write this card anew: that erases what the box keeps on it.",
-	}, s.State().Told(nil)); diff != "" {
+	}, s.State().TranslateProblems(nil)); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"redhen/provision/ticket"
 )
 
-// ticketText is the text of a ticket that nobody made.
-func ticketText(t *testing.T) string {
+// fakeTicketText is the text of a ticket that nobody made.
+func fakeTicketText(t *testing.T) string {
 	t.Helper()
 	key, err := ident.NewKey(nil)
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 )
 
 // What somebody chooses comes first, and is there after a restart.
-func TestNetworksThatPeopleChoose(t *testing.T) {
+func TestAddWifi_TakesPriorityAndPersists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, map[string]string{"redhen-wifi.txt": "name: Attic\npassword: correct horse\n"})
+		b := newTestBox(t, map[string]string{"redhen-wifi.txt": "name: Attic\npassword: correct horse\n"})
 		s, stop := b.start()
 		change := s.Changed()
 		s.AddWifi(seed.Wifi{SSID: "Cellar"})
@@ -23,8 +23,8 @@ func TestNetworksThatPeopleChoose(t *testing.T) {
 			t.Error("nobody is told")
 		}
 		s.AddWifi(seed.Wifi{SSID: "Attic", Passphrase: "battery staple"})
-		password := s.SetupPassword()
-		if len(password) < 8 || s.SetupPassword() != password {
+		password := s.HotspotPassword()
+		if len(password) < 8 || s.HotspotPassword() != password {
 			t.Errorf("password %q", password)
 		}
 		s.SetCountry("GB")
@@ -33,8 +33,8 @@ func TestNetworksThatPeopleChoose(t *testing.T) {
 		if got := s.Seed().Country; got != "GB" {
 			t.Errorf("the box is in %q", got)
 		}
-		if got := s.Seed().Wifi; len(got) != 2 || got[0] != (seed.Wifi{SSID: "Attic", Passphrase: "battery staple"}) || got[1].SSID != "Cellar" || s.SetupPassword() != password {
-			t.Errorf("kept %d networks, password %t", len(got), s.SetupPassword() == password)
+		if got := s.Seed().Wifi; len(got) != 2 || got[0] != (seed.Wifi{SSID: "Attic", Passphrase: "battery staple"}) || got[1].SSID != "Cellar" || s.HotspotPassword() != password {
+			t.Errorf("kept %d networks, password %t", len(got), s.HotspotPassword() == password)
 		}
 		if !s.ForgetWifi("Attic") || s.ForgetWifi("Attic") {
 			t.Error("a network is forgotten once")
@@ -47,9 +47,9 @@ func TestNetworksThatPeopleChoose(t *testing.T) {
 }
 
 // A stick repairs the Wi-Fi and nothing else, and what is wrong on it is said once.
-func TestAStick(t *testing.T) {
+func TestImportUSBStick_ImportsOnlyWifi(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, nil)
+		b := newTestBox(t, nil)
 		b.circle.claimed = true
 		s, stop := b.start()
 		defer stop()
@@ -61,19 +61,19 @@ func TestAStick(t *testing.T) {
 		}
 		put("redhen-reset.txt", "password: three brown hens\n")
 		put("redhen.toml", "house = \"Elsewhere\"\n")
-		if s.TakeStick(seed.Dir(dir)) {
+		if s.ImportUSBStick(seed.DirVolume(dir)) {
 			t.Error("taken, without a file about Wi-Fi")
 		}
 		put("redhen-wifi.txt", "name: Attic\npassword: short\n")
 		for range 2 {
-			s.TakeStick(seed.Dir(dir))
+			s.ImportUSBStick(seed.DirVolume(dir))
 		}
-		if got := s.State().Told(nil); len(got) != 1 || !strings.Contains(got[0], "On a USB stick: redhen-wifi.txt, line 2") {
+		if got := s.State().TranslateProblems(nil); len(got) != 1 || !strings.Contains(got[0], "On a USB stick: redhen-wifi.txt, line 2") {
 			t.Errorf("problems %q", got)
 		}
 		put("redhen-wifi.txt", "name: Attic\npassword: correct horse\n")
-		if !s.TakeStick(seed.Dir(dir)) || len(s.Seed().Wifi) != 1 || s.Seed().House != "" || s.Seed().Reset.Wanted {
-			t.Errorf("%d networks, house %q, reset %t", len(s.Seed().Wifi), s.Seed().House, s.Seed().Reset.Wanted)
+		if !s.ImportUSBStick(seed.DirVolume(dir)) || len(s.Seed().Wifi) != 1 || s.Seed().HouseName != "" || s.Seed().PasswordReset.Requested {
+			t.Errorf("%d networks, house %q, reset %t", len(s.Seed().Wifi), s.Seed().HouseName, s.Seed().PasswordReset.Requested)
 		}
 		if b, err := os.ReadFile(filepath.Join(dir, "redhen-wifi.txt")); err != nil || !strings.Contains(string(b), "correct horse") {
 			t.Errorf("the stick was written to: %s, %v", b, err)

@@ -2,5 +2,5 @@
 
 package restore
 
-// changeTime returns zero: boxes run on Linux, and elsewhere no copy is detected.
-func changeTime(string) int64 { return 0 }
+// fileCtime returns zero: boxes run on Linux, and elsewhere no copy is detected.
+func fileCtime(string) int64 { return 0 }

@@ -17,79 +17,79 @@ import (
 	"redhen/images/update/slot"
 )
 
-// Card is the System of a box that runs from one of the two slots of a card.
-type Card struct {
+// CardSystem is the System of a box that runs from one of the two slots of a card.
+type CardSystem struct {
 	slot.Loader
-	Boot string                   // where the FAT is mounted
-	Root func(layout.Slot) string // the device, or file, of a slot's root
+	BootDir    string                   // where the FAT is mounted
+	RootDevice func(layout.Slot) string // the device, or file, of a slot's root
 }
 
-var _ System = Card{}
+var _ System = CardSystem{}
 
-// Card returns the card that a box runs from; false where it has none, as for a nil Config.
-func (c *Config) Card() (card Card, ok bool) {
+// CardSystem returns the card that a box runs from; false where it has none, as for a nil Config.
+func (c *Config) CardSystem() (card CardSystem, ok bool) {
 	if c != nil {
-		card, ok = c.System.(Card)
+		card, ok = c.System.(CardSystem)
 	}
 	return card, ok
 }
 
-// Here returns the Config of the running box without what the box adds. The error is
+// LocalConfig returns the Config of the running box without what the box adds. The error is
 // slot.ErrNoSlots on a computer that does not run from a card.
-func Here() (Config, error) {
+func LocalConfig() (Config, error) {
 	l, err := slot.Open()
 	if err != nil {
 		return Config{}, err
 	}
 	root := os.DirFS("/")
-	about, err := layout.ReadAbout(root)
+	about, err := layout.ReadReleaseInfo(root)
 	if err != nil {
 		return Config{}, err
 	}
-	disk, err := layout.RunningDisk(root)
+	disk, err := layout.FindBootDisk(root)
 	if err != nil {
 		return Config{}, err
 	}
-	keys, err := trusted(root)
+	keys, err := readTrustedKeys(root)
 	if err != nil {
 		return Config{}, err
 	}
-	card := Card{Loader: l, Boot: layout.BootDir, Root: func(s layout.Slot) string { return disk.Part(s.RootPart()) }}
-	return Config{System: card, Running: about, Keys: keys}, nil
+	card := CardSystem{Loader: l, BootDir: layout.BootDir, RootDevice: func(s layout.Slot) string { return disk.Partition(s.RootPartition()) }}
+	return Config{System: card, Running: about, TrustedKeys: keys}, nil
 }
 
-// trusted reads whose updates an image installs: keys in hex, one a line.
-func trusted(root fs.FS) (keys []ed25519.PublicKey, err error) {
-	b, err := layout.ReadSmall(root, path.Join(layout.AboutDir[1:], layout.TrustedFile))
+// readTrustedKeys reads whose updates an image installs: keys in hex, one a line.
+func readTrustedKeys(root fs.FS) (keys []ed25519.PublicKey, err error) {
+	b, err := layout.ReadSmallFile(root, path.Join(layout.ReleaseInfoDir[1:], layout.TrustedKeysFile))
 	if err != nil {
 		return nil, fmt.Errorf("whose updates are installed: %w", err)
 	}
-	for _, word := range strings.Fields(string(b)) {
-		k, err := hex.DecodeString(word)
-		if err != nil || len(k) != ed25519.PublicKeySize || len(keys) == layout.MaxTrusted {
-			return nil, fmt.Errorf("whose updates are installed: %.80q is no key", word)
+	for _, hexKey := range strings.Fields(string(b)) {
+		k, err := hex.DecodeString(hexKey)
+		if err != nil || len(k) != ed25519.PublicKeySize || len(keys) == layout.MaxTrustedKeys {
+			return nil, fmt.Errorf("whose updates are installed: %.80q is no key", hexKey)
 		}
 		keys = append(keys, k)
 	}
 	return keys, nil
 }
 
-// Try implements System.
-func (c Card) Try(h bundle.Header) error {
-	to := c.Running().Other()
-	if _, pi := c.Loader.(*slot.Pi); pi {
-		return c.Loader.Try(h.Release, h.Lines.Pi(to))
+// ScheduleTrial implements System.
+func (c CardSystem) ScheduleTrial(h bundle.Header) error {
+	target := c.RunningSlot().Other()
+	if _, pi := c.Loader.(*slot.PiLoader); pi {
+		return c.Loader.ScheduleTrial(h.Release, h.Cmdlines.ForPi(target))
 	}
-	return c.Loader.Try(h.Release, h.Lines.UEFI(to))
+	return c.Loader.ScheduleTrial(h.Release, h.Cmdlines.ForUEFI(target))
 }
 
-// Fill implements System: it writes the slot that does not run.
-func (c Card) Fill(d *bundle.Reader) error {
-	if err := c.Clear(); err != nil {
+// WriteRelease implements System: it writes the slot that does not run.
+func (c CardSystem) WriteRelease(d *bundle.Reader) error {
+	if err := c.DisableInactiveSlot(); err != nil {
 		return err
 	}
-	to := c.Running().Other()
-	dir := filepath.Join(c.Boot, filepath.FromSlash(to.Dir()))
+	target := c.RunningSlot().Other()
+	dir := filepath.Join(c.BootDir, filepath.FromSlash(target.KernelDir()))
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
@@ -101,20 +101,20 @@ func (c Card) Fill(d *bundle.Reader) error {
 		return err
 	}
 	defer fat.Close()
-	err = d.Files(func(f bundle.File, content io.Reader) error {
-		if name, ok := f.Boot(); ok {
-			return writeBoot(fat, name, content)
+	err = d.ReadFiles(func(f bundle.File, content io.Reader) error {
+		if name, ok := f.BootPath(); ok {
+			return writeBootFile(fat, name, content)
 		}
-		return writeRoot(c.Root(to), content)
+		return writeRootImage(c.RootDevice(target), content)
 	})
 	if err != nil {
 		return err
 	}
-	return syncTree(dir)
+	return syncDirTree(dir)
 }
 
-// writeBoot writes one file of a slot on the FAT.
-func writeBoot(fat *os.Root, name string, content io.Reader) error {
+// writeBootFile writes one file of a slot on the FAT.
+func writeBootFile(fat *os.Root, name string, content io.Reader) error {
 	if err := fat.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
 	}
@@ -126,8 +126,8 @@ func writeBoot(fat *os.Root, name string, content io.Reader) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// writeRoot writes the root of a slot over what is there.
-func writeRoot(device string, content io.Reader) error {
+// writeRootImage writes the root of a slot over what is there.
+func writeRootImage(device string, content io.Reader) error {
 	f, err := os.OpenFile(device, os.O_WRONLY, 0)
 	if err != nil {
 		return err
@@ -137,8 +137,8 @@ func writeRoot(device string, content io.Reader) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// syncTree puts the names of a folder and the folders below it on the disk.
-func syncTree(dir string) error {
+// syncDirTree puts the names of a folder and the folders below it on the disk.
+func syncDirTree(dir string) error {
 	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.IsDir() {
 			return err

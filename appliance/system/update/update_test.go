@@ -30,34 +30,34 @@ import (
 	"redhen/provision/statedir"
 )
 
-func key(name string) ed25519.PrivateKey {
+func testKey(name string) ed25519.PrivateKey {
 	sum := sha256.Sum256([]byte(name))
 	return ed25519.NewKeyFromSeed(sum[:])
 }
 
-// box is a card in a folder, and the updater that runs on slot a of it.
-type box struct {
+// testBox is a card in a folder, and the updater that runs on slot a of it.
+type testBox struct {
 	*Updater
 	t   *testing.T
 	dir string
 }
 
-// cardAt is the card in a folder, as a slot that runs sees it.
-func cardAt(dir string, running layout.Slot) Card {
-	return Card{slot.NewUEFI(dir, running), dir, func(s layout.Slot) string { return filepath.Join(dir, "root."+string(s)) }}
+// cardInDir is the card in a folder, as a slot that runs sees it.
+func cardInDir(dir string, running layout.Slot) CardSystem {
+	return CardSystem{slot.NewUEFILoader(dir, running), dir, func(s layout.Slot) string { return filepath.Join(dir, "root."+string(s)) }}
 }
 
-func newBox(t *testing.T, change ...func(*Config)) *box {
+func newTestBox(t *testing.T, change ...func(*Config)) *testBox {
 	t.Helper()
-	b := &box{t: t, dir: t.TempDir()}
-	name, entry := slot.Entry(layout.A, "0.1", 1, "root=a")
+	b := &testBox{t: t, dir: t.TempDir()}
+	name, entry := slot.EncodeBootEntry(layout.SlotA, "0.1", 1, "root=a")
 	for path, content := range map[string]string{
-		layout.EntriesDir + "/" + name: string(entry),
-		"redhen/a/vmlinuz":             "kernel of a",
-		"redhen/b/vmlinuz":             "old kernel of b",
-		"redhen/b/overlays/old.dtbo":   "of another release",
-		"root.a":                       "root of a",
-		"root.b":                       strings.Repeat("old root of b", 100),
+		layout.BootEntriesDir + "/" + name: string(entry),
+		"redhen/a/vmlinuz":                 "kernel of a",
+		"redhen/b/vmlinuz":                 "old kernel of b",
+		"redhen/b/overlays/old.dtbo":       "of another release",
+		"root.a":                           "root of a",
+		"root.b":                           strings.Repeat("old root of b", 100),
 	} {
 		path = filepath.Join(b.dir, path)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -68,8 +68,8 @@ func newBox(t *testing.T, change ...func(*Config)) *box {
 		}
 	}
 	cfg := Config{
-		System: cardAt(b.dir, layout.A), Running: layout.About{Board: layout.AMD64, Release: "0.1", Number: 10, Level: 1},
-		Keys: []ed25519.PublicKey{key("us").Public().(ed25519.PublicKey)},
+		System: cardInDir(b.dir, layout.SlotA), Running: layout.ReleaseInfo{Board: layout.AMD64, Release: "0.1", Number: 10, Level: 1},
+		TrustedKeys: []ed25519.PublicKey{testKey("us").Public().(ed25519.PublicKey)},
 	}
 	for _, c := range change {
 		c(&cfg)
@@ -78,7 +78,7 @@ func newBox(t *testing.T, change ...func(*Config)) *box {
 	return b
 }
 
-func (b *box) file(name string) string {
+func (b *testBox) readFile(name string) string {
 	b.t.Helper()
 	content, err := os.ReadFile(filepath.Join(b.dir, name))
 	if err != nil {
@@ -87,9 +87,9 @@ func (b *box) file(name string) string {
 	return string(content)
 }
 
-func (b *box) entries() (names []string) {
+func (b *testBox) bootEntries() (names []string) {
 	b.t.Helper()
-	list, err := os.ReadDir(filepath.Join(b.dir, layout.EntriesDir))
+	list, err := os.ReadDir(filepath.Join(b.dir, layout.BootEntriesDir))
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -99,20 +99,20 @@ func (b *box) entries() (names []string) {
 	return names
 }
 
-// parts are the files of the update.
-func parts() map[string]string {
+// updateFiles are the files of the update.
+func updateFiles() map[string]string {
 	return map[string]string{
 		"root": "new root", "boot/vmlinuz": strings.Repeat("new kernel", 3000), "boot/overlays/hat.dtbo": "hat", "boot/overlays/README": "x",
 	}
 }
 
-// made makes an update file.
-func made(t testing.TB, k ed25519.PrivateKey, change ...func(*bundle.Header)) []byte {
+// buildUpdate makes an update file.
+func buildUpdate(t testing.TB, k ed25519.PrivateKey, change ...func(*bundle.Header)) []byte {
 	t.Helper()
-	files := parts()
-	h := bundle.Header{Board: layout.AMD64, Release: "0.2", Number: 11, Level: 1, Lines: bundle.Lines{UEFIA: "root=a", UEFIB: "root=b new"}}
+	files := updateFiles()
+	h := bundle.Header{Board: layout.AMD64, Release: "0.2", Number: 11, Level: 1, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "root=a", UEFISlotB: "root=b new"}}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(files[name])), Sum: sha256.Sum256([]byte(files[name]))})
+		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(files[name])), SHA256: sha256.Sum256([]byte(files[name]))})
 	}
 	for _, c := range change {
 		c(&h)
@@ -125,90 +125,90 @@ func made(t testing.TB, k ed25519.PrivateKey, change ...func(*bundle.Header)) []
 	return b.Bytes()
 }
 
-func TestInstallFillsTheOtherSlot(t *testing.T) {
-	b := newBox(t)
-	fresh, err := b.Install(t.Context(), bytes.NewReader(made(t, key("us"))))
-	if err != nil || fresh != (layout.About{Board: layout.AMD64, Release: "0.2", Number: 11, Level: 1}) {
-		t.Fatalf("installed %+v, %v", fresh, err)
+func TestInstall_WritesInactiveSlot(t *testing.T) {
+	b := newTestBox(t)
+	release, err := b.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us"))))
+	if err != nil || release != (layout.ReleaseInfo{Board: layout.AMD64, Release: "0.2", Number: 11, Level: 1}) {
+		t.Fatalf("installed %+v, %v", release, err)
 	}
-	if got, want := b.entries(), []string{"redhen-1-a.conf", "redhen-2-b+3.conf"}; !slices.Equal(got, want) {
+	if got, want := b.bootEntries(), []string{"redhen-1-a.conf", "redhen-2-b+3.conf"}; !slices.Equal(got, want) {
 		t.Errorf("entries %q, want %q", got, want)
 	}
-	if got := b.file(layout.EntriesDir + "/redhen-2-b+3.conf"); !strings.Contains(got, "options root=b new\n") {
+	if got := b.readFile(layout.BootEntriesDir + "/redhen-2-b+3.conf"); !strings.Contains(got, "options root=b new\n") {
 		t.Errorf("entry %q", got)
 	}
-	for name, want := range parts() {
-		if rest, ok := strings.CutPrefix(name, bundle.BootDir); ok && b.file("redhen/b/"+rest) != want {
-			t.Errorf("%s is %.40q", name, b.file("redhen/b/"+rest))
+	for name, want := range updateFiles() {
+		if rest, ok := strings.CutPrefix(name, bundle.BootFilePrefix); ok && b.readFile("redhen/b/"+rest) != want {
+			t.Errorf("%s is %.40q", name, b.readFile("redhen/b/"+rest))
 		}
 	}
-	if got := b.file("root.b"); !strings.HasPrefix(got, "new root") {
+	if got := b.readFile("root.b"); !strings.HasPrefix(got, "new root") {
 		t.Errorf("root %.40q", got)
 	}
-	if b.file("redhen/b/overlays/old.dtbo") != "" {
+	if b.readFile("redhen/b/overlays/old.dtbo") != "" {
 		t.Error("a file of the release before is still there")
 	}
-	if b.file("redhen/a/vmlinuz") != "kernel of a" || b.file("root.a") != "root of a" {
+	if b.readFile("redhen/a/vmlinuz") != "kernel of a" || b.readFile("root.a") != "root of a" {
 		t.Error("the slot that runs was changed")
 	}
-	if err := b.Run(t.Context()); !errors.Is(err, ErrRestart) {
+	if err := b.Run(t.Context()); !errors.Is(err, ErrRestartRequired) {
 		t.Errorf("Run: %v, want ErrRestart", err)
 	}
 }
 
-func TestWhatIsRefusedChangesNothing(t *testing.T) {
-	trial := func(c *Config) { c.System = cardAt(c.System.(Card).Boot, layout.B) }
+func TestInstall_RejectedUpdateChangesNothing(t *testing.T) {
+	trial := func(c *Config) { c.System = cardInDir(c.System.(CardSystem).BootDir, layout.SlotB) }
 	for _, c := range []struct {
 		name   string
 		b      []byte
 		want   error
 		change func(*Config)
 	}{
-		{"unsigned", made(t, nil), bundle.ErrUnsigned, nil},
-		{"somebody else's", made(t, key("them")), bundle.ErrSigner, nil},
-		{"a picture", []byte("\x89PNG, and so on, and so on"), bundle.ErrNoBundle, nil},
-		{"other board", made(t, key("us"), func(h *bundle.Header) { h.Board = layout.ARM64 }), ErrBoard, nil},
-		{"older", made(t, key("us"), func(h *bundle.Header) { h.Number = 9 }), ErrOlder, nil},
-		{"the same", made(t, key("us"), func(h *bundle.Header) { h.Number = 10 }), ErrSame, nil},
-		{"below the level", made(t, key("us")), ErrLevel, func(c *Config) { c.Level = func() uint64 { return 2 } }},
-		{"on trial", made(t, key("us")), ErrOnTrial, trial},
+		{"unsigned", buildUpdate(t, nil), bundle.ErrUnsigned, nil},
+		{"somebody else's", buildUpdate(t, testKey("them")), bundle.ErrBadSignature, nil},
+		{"a picture", []byte("\x89PNG, and so on, and so on"), bundle.ErrNotBundle, nil},
+		{"other board", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Board = layout.ARM64 }), ErrWrongBoard, nil},
+		{"older", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Number = 9 }), ErrOlderRelease, nil},
+		{"the same", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Number = 10 }), ErrAlreadyInstalled, nil},
+		{"below the level", buildUpdate(t, testKey("us")), ErrFormatLevelTooLow, func(c *Config) { c.FormatLevel = func() uint64 { return 2 } }},
+		{"on trial", buildUpdate(t, testKey("us")), ErrReleaseOnTrial, trial},
 	} {
-		b := newBox(t)
+		b := newTestBox(t)
 		if c.change != nil {
-			b = newBox(t, c.change)
+			b = newTestBox(t, c.change)
 		}
-		if c.want == ErrOnTrial {
-			dir := filepath.Join(b.dir, layout.EntriesDir)
+		if c.want == ErrReleaseOnTrial {
+			dir := filepath.Join(b.dir, layout.BootEntriesDir)
 			if err := os.Rename(filepath.Join(dir, "redhen-1-a.conf"), filepath.Join(dir, "redhen-2-b+2-1.conf")); err != nil {
 				t.Fatal(err)
 			}
 		}
-		before := b.entries()
+		before := b.bootEntries()
 		if _, err := b.Install(t.Context(), bytes.NewReader(c.b)); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
-		if got := b.entries(); !slices.Equal(got, before) || b.file("redhen/b/vmlinuz") != "old kernel of b" || !strings.HasPrefix(b.file("root.b"), "old root") {
+		if got := b.bootEntries(); !slices.Equal(got, before) || b.readFile("redhen/b/vmlinuz") != "old kernel of b" || !strings.HasPrefix(b.readFile("root.b"), "old root") {
 			t.Errorf("%s: something was changed", c.name)
 		}
-		if words := Explain(nil, c.want); !strings.Contains(words, "Nothing was changed") || strings.Contains(words, c.want.Error()) {
+		if words := DescribeError(nil, c.want); !strings.Contains(words, "Nothing was changed") || strings.Contains(words, c.want.Error()) {
 			t.Errorf("%s: %q", c.name, words)
 		}
 	}
 }
 
-// TestCutUpdateNeverStarts cuts the file after each of many bytes.
-func TestCutUpdateNeverStarts(t *testing.T) {
-	whole := made(t, key("us"))
-	for n := 0; n < len(whole); n += 1 + len(whole)/60 {
-		b := newBox(t)
-		if _, err := b.Install(t.Context(), bytes.NewReader(whole[:n])); err == nil {
-			t.Errorf("%d of %d bytes were installed", n, len(whole))
+// TestInstall_NeverActivatesTruncatedUpdate cuts the file after each of many bytes.
+func TestInstall_NeverActivatesTruncatedUpdate(t *testing.T) {
+	complete := buildUpdate(t, testKey("us"))
+	for n := 0; n < len(complete); n += 1 + len(complete)/60 {
+		b := newTestBox(t)
+		if _, err := b.Install(t.Context(), bytes.NewReader(complete[:n])); err == nil {
+			t.Errorf("%d of %d bytes were installed", n, len(complete))
 		}
-		if got, want := b.entries(), []string{"redhen-1-a.conf"}; !slices.Equal(got, want) {
+		if got, want := b.bootEntries(), []string{"redhen-1-a.conf"}; !slices.Equal(got, want) {
 			t.Errorf("after %d bytes: entries %q, want %q", n, got, want)
 		}
 		// And a whole one goes in after it.
-		if _, err := b.Install(t.Context(), bytes.NewReader(whole)); err != nil {
+		if _, err := b.Install(t.Context(), bytes.NewReader(complete)); err != nil {
 			t.Errorf("after %d bytes: %v", n, err)
 		}
 	}
@@ -216,12 +216,12 @@ func TestCutUpdateNeverStarts(t *testing.T) {
 
 // Over a slow line a file may come for longer than a turn lasts: whoever took the next one
 // goes first, and the slot that was filled does not start.
-func TestATurnThatRanOutIsNoTurn(t *testing.T) {
-	asked, gave := 0, false
-	b := newBox(t, func(c *Config) {
-		c.Turn = func(_ context.Context, take bool) error {
-			if !take {
-				gave = true
+func TestInstall_FailsIfLeaseExpired(t *testing.T) {
+	asked, released := 0, false
+	b := newTestBox(t, func(c *Config) {
+		c.SetUpdateLease = func(_ context.Context, acquire bool) error {
+			if !acquire {
+				released = true
 				return nil
 			}
 			if asked++; asked > 1 {
@@ -230,79 +230,79 @@ func TestATurnThatRanOutIsNoTurn(t *testing.T) {
 			return nil
 		}
 	})
-	if _, err := b.Install(t.Context(), bytes.NewReader(made(t, key("us")))); !errors.Is(err, ErrNotNow) {
+	if _, err := b.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us")))); !errors.Is(err, ErrOtherBoxUpdating) {
 		t.Errorf("got %v, want ErrNotNow", err)
 	}
-	if got, want := b.entries(), []string{"redhen-1-a.conf"}; !slices.Equal(got, want) || !gave {
-		t.Errorf("entries %q, want %q; given back: %t", got, want, gave)
+	if got, want := b.bootEntries(), []string{"redhen-1-a.conf"}; !slices.Equal(got, want) || !released {
+		t.Errorf("entries %q, want %q; given back: %t", got, want, released)
 	}
 }
 
-func TestInstallEndsWithItsContext(t *testing.T) {
-	b := newBox(t)
-	ctx, end := context.WithCancel(t.Context())
-	end()
-	if _, err := b.Install(ctx, bytes.NewReader(made(t, key("us")))); err == nil {
+func TestInstall_StopsWhenContextIsCancelled(t *testing.T) {
+	b := newTestBox(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := b.Install(ctx, bytes.NewReader(buildUpdate(t, testKey("us")))); err == nil {
 		t.Error("it was installed all the same")
 	}
 }
 
-func TestOneAtATime(t *testing.T) {
-	b := newBox(t)
+func TestInstall_RejectsConcurrentInstall(t *testing.T) {
+	b := newTestBox(t)
 	r, w := io.Pipe()
 	done := make(chan error, 1)
 	go func() { // ends when the pipe is closed
 		_, err := b.Install(t.Context(), r)
 		done <- err
 	}()
-	w.Write(made(t, key("us"))[:20])
-	if _, err := b.Install(t.Context(), bytes.NewReader(made(t, key("us")))); !errors.Is(err, ErrBusy) {
+	w.Write(buildUpdate(t, testKey("us"))[:20])
+	if _, err := b.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us")))); !errors.Is(err, ErrInstallInProgress) {
 		t.Errorf("got %v, want ErrBusy", err)
 	}
 	w.Close()
-	if err := <-done; !errors.Is(err, bundle.ErrDamaged) {
+	if err := <-done; !errors.Is(err, bundle.ErrCorrupt) {
 		t.Errorf("the first: %v, want ErrDamaged", err)
 	}
 }
 
-// stream is a stream between two boxes.
-type stream struct {
+// slowStream is a stream between two boxes.
+type slowStream struct {
 	net.Conn
-	slow time.Duration // for a whole release
+	transferTime time.Duration // for a whole release
 }
 
-func (s stream) ReadFrom(r io.Reader) (int64, error) {
-	time.Sleep(s.slow)
+func (s slowStream) ReadFrom(r io.Reader) (int64, error) {
+	time.Sleep(s.transferTime)
 	return io.Copy(s.Conn, r)
 }
 
-func (s stream) CloseWrite() error { return nil }
-func (s stream) Reset() error      { return s.Close() }
+func (s slowStream) CloseWrite() error { return nil }
+func (s slowStream) Reset() error      { return s.Close() }
 
-// updated is a friend whose box runs release 11, over a line that takes so long for it.
-func updated(t *testing.T, slow time.Duration) Friends {
+// newUpdatedPeer is a friend whose box runs release 11, over a line that takes so long for it.
+func newUpdatedPeer(t *testing.T, transferTime time.Duration) PeerConfig {
 	t.Helper()
-	friend := newBox(t, func(c *Config) { c.Dir = t.TempDir() })
-	if _, err := friend.Install(t.Context(), bytes.NewReader(made(t, key("us")))); err != nil {
+	peer := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() })
+	if _, err := peer.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us")))); err != nil {
 		t.Fatal(err)
 	}
-	friend.cfg.Running.Number = 11 // it restarted
-	return Friends{
-		InReach: func() []ident.BoxID { return []ident.BoxID{"friend"} }, Pinned: func() bool { return false }, Canary: Canary,
-		Open: func(context.Context, ident.BoxID) (p2p.Stream, error) {
-			here, there := net.Pipe()
-			go friend.Serve(t.Context(), "me", stream{there, slow}) // ends when it has answered
-			return stream{here, 0}, nil
+	peer.cfg.Running.Number = 11 // it restarted
+	return PeerConfig{
+		OnlinePeers: func() []ident.BoxID { return []ident.BoxID{"friend"} }, IsPinned: func() bool { return false }, CanaryPeriod: DefaultCanaryPeriod,
+		OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) {
+			local, remote := net.Pipe()
+			go peer.HandleStream(t.Context(), "me", slowStream{remote, transferTime}) // ends when it has answered
+			return slowStream{local, 0}, nil
 		},
 	}
 }
 
 // Rule: a friend's uplink may be the slowest that people have, and be in use. What is broken off
 // begins anew each time: it would take the line for ever, and never come.
-func TestAnUpdateComesOverASlowLine(t *testing.T) {
+func TestInstallFromPeer_ToleratesSlowUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBox(t, func(c *Config) { c.Dir = t.TempDir() })
-		if err := b.fetch(t.Context(), updated(t, 2*time.Hour), "friend", Offer{Number: 11}); err != nil {
+		b := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() })
+		if err := b.installFromPeer(t.Context(), newUpdatedPeer(t, 2*time.Hour), "friend", ReleaseOffer{Number: 11}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -310,42 +310,42 @@ func TestAnUpdateComesOverASlowLine(t *testing.T) {
 
 // A power cut or a line that is down looks like a release that does not do well. So it is
 // left alone for a day, and for longer each time, but not for good.
-func TestAReleaseThatFailedIsTriedAgain(t *testing.T) {
-	shelf := func(c *Config) { c.Dir = t.TempDir() }
-	b, now := newBox(t, shelf), time.Now().Add(48*time.Hour)
-	from := updated(t, 0)
+func TestRecordFailure_BacksOffExponentially(t *testing.T) {
+	withStore := func(c *Config) { c.StoreDir = t.TempDir() }
+	b, now := newTestBox(t, withStore), time.Now().Add(48*time.Hour)
+	from := newUpdatedPeer(t, 0)
 	from.Now = func() time.Time { return now }
-	takes := func() bool { _, _, ok := b.best(t.Context(), from); return ok }
-	if !takes() {
+	wouldInstall := func() bool { _, _, ok := b.findBestOffer(t.Context(), from); return ok }
+	if !wouldInstall() {
 		t.Fatal("it does not take a release that is new to it")
 	}
 	for _, days := range []int{1, 2, 4, 8, 16, 16} {
-		tried, pause := now, time.Duration(days)*24*time.Hour
+		tried, backoff := now, time.Duration(days)*24*time.Hour
 		for range 2 { // the diary may be slow to be written
-			if got, err := b.NoteFailed(11, tried); err != nil || got != pause {
-				t.Fatalf("pause of %v, %v; want %v", got, err, pause)
+			if got, err := b.RecordFailure(11, tried); err != nil || got != backoff {
+				t.Fatalf("pause of %v, %v; want %v", got, err, backoff)
 			}
 		}
-		if now = tried.Add(pause - time.Minute); takes() {
-			t.Errorf("tried again before %v are over", pause)
+		if now = tried.Add(backoff - time.Minute); wouldInstall() {
+			t.Errorf("tried again before %v are over", backoff)
 		}
-		if now = tried.Add(pause); !takes() {
-			t.Errorf("not tried again after %v", pause)
+		if now = tried.Add(backoff); !wouldInstall() {
+			t.Errorf("not tried again after %v", backoff)
 		}
 	}
 }
 
 // Friends may run several releases. That one failed here does not make another that failed
 // before come back: the box would go from one to the other, with a restart each time.
-func TestReleasesThatFailedDoNotTakeTurns(t *testing.T) {
-	b, now := newBox(t, func(c *Config) { c.Dir = t.TempDir() }), time.Now()
+func TestRecordFailure_TracksEachRelease(t *testing.T) {
+	b, now := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() }), time.Now()
 	for _, number := range []uint64{11, 12} {
-		if _, err := b.NoteFailed(number, now); err != nil {
+		if _, err := b.RecordFailure(number, now); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, number := range []uint64{11, 12} {
-		if !b.shelf.notes().refuses(number, now.Add(time.Hour)) {
+		if !b.store.loadState().isInBackoff(number, now.Add(time.Hour)) {
 			t.Errorf("release %d is taken again within the hour", number)
 		}
 	}
@@ -353,14 +353,14 @@ func TestReleasesThatFailedDoNotTakeTurns(t *testing.T) {
 
 // Rule: what stays as it is, is not written again. A box whose friends are away says every few
 // seconds what became of its update, and a card dies of that.
-func TestAFailureIsWrittenOnce(t *testing.T) {
-	b, now := newBox(t, func(c *Config) { c.Dir = t.TempDir() }), time.Now()
-	file, before := b.shelf.path(statedir.UpdateNotes), now.Add(-time.Hour).Truncate(time.Second)
-	_, first := b.NoteFailed(11, now)
+func TestRecordFailure_WritesOnce(t *testing.T) {
+	b, now := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() }), time.Now()
+	file, before := b.store.path(statedir.UpdateHistoryFile), now.Add(-time.Hour).Truncate(time.Second)
+	_, first := b.RecordFailure(11, now)
 	if err := errors.Join(first, os.Chtimes(file, before, before)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.NoteFailed(11, now); err != nil {
+	if _, err := b.RecordFailure(11, now); err != nil {
 		t.Fatal(err)
 	}
 	if st, err := os.Stat(file); err != nil || !st.ModTime().Equal(before) {
@@ -368,129 +368,129 @@ func TestAFailureIsWrittenOnce(t *testing.T) {
 	}
 }
 
-// loader is a boot loader that remembers.
-type loader struct {
+// fakeLoader is a boot loader that remembers.
+type fakeLoader struct {
 	slot.Loader
-	trial     bool
-	confirmed time.Time
+	onTrial     bool
+	confirmedAt time.Time
 }
 
-func (l *loader) OnTrial() (bool, error) { return l.trial, nil }
-func (l *loader) Confirm() error         { l.trial, l.confirmed = false, time.Now(); return nil }
+func (l *fakeLoader) OnTrial() (bool, error) { return l.onTrial, nil }
+func (l *fakeLoader) Confirm() error         { l.onTrial, l.confirmedAt = false, time.Now(); return nil }
 
-func TestConfirmedWhenHealthy(t *testing.T) {
+func TestRun_ConfirmsWhenHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
-		l := &loader{trial: true}
-		u := New(Config{System: Card{Loader: l}, Healthy: func(context.Context) error {
+		l := &fakeLoader{onTrial: true}
+		u := New(Config{System: CardSystem{Loader: l}, CheckHealth: func(context.Context) error {
 			if time.Since(begin) < time.Minute {
 				return errors.New("not all friends are in reach")
 			}
 			return nil
 		}})
-		ctx, end := context.WithTimeout(t.Context(), time.Hour)
-		defer end()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
 		if err := u.Run(ctx); err != nil {
 			t.Error(err)
 		}
-		if got := l.confirmed.Sub(begin); got < time.Minute || got > time.Minute+5*time.Second {
+		if got := l.confirmedAt.Sub(begin); got < time.Minute || got > time.Minute+5*time.Second {
 			t.Errorf("confirmed after %v, want a minute", got)
 		}
 	})
 }
 
-func TestNeverConfirmedWhenIll(t *testing.T) {
+func TestRun_NeverConfirmsWhenUnhealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &loader{trial: true}
-		u := New(Config{System: Card{Loader: l}, Healthy: func(context.Context) error { return errors.New("ill") }})
-		ctx, end := context.WithTimeout(t.Context(), time.Hour)
-		defer end()
-		if err := u.Run(ctx); err != nil || !l.confirmed.IsZero() {
-			t.Errorf("confirmed at %v, %v", l.confirmed, err)
+		l := &fakeLoader{onTrial: true}
+		u := New(Config{System: CardSystem{Loader: l}, CheckHealth: func(context.Context) error { return errors.New("ill") }})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if err := u.Run(ctx); err != nil || !l.confirmedAt.IsZero() {
+			t.Errorf("confirmed at %v, %v", l.confirmedAt, err)
 		}
 	})
 }
 
-func TestDoor(t *testing.T) {
-	b := newBox(t)
-	let := true
-	door := b.Door(func(w http.ResponseWriter, _ *http.Request) bool {
-		if !let {
+func TestUploadHandler_InstallsAuthorizedPUT(t *testing.T) {
+	b := newTestBox(t)
+	allow := true
+	handler := b.UploadHandler(func(w http.ResponseWriter, _ *http.Request) bool {
+		if !allow {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
-		return let
+		return allow
 	})
-	ask := func(method string, body []byte) (int, string) {
+	send := func(method string, body []byte) (int, string) {
 		w := httptest.NewRecorder()
-		door.ServeHTTP(w, httptest.NewRequest(method, "/update", bytes.NewReader(body)))
+		handler.ServeHTTP(w, httptest.NewRequest(method, "/update", bytes.NewReader(body)))
 		return w.Code, w.Body.String()
 	}
-	if code, text := ask("GET", nil); code != http.StatusMethodNotAllowed || text == "" {
+	if code, text := send("GET", nil); code != http.StatusMethodNotAllowed || text == "" {
 		t.Errorf("GET: %d %s", code, text)
 	}
-	if code, text := ask("PUT", made(t, nil)); code != http.StatusUnprocessableEntity || !strings.Contains(text, "not signed") {
+	if code, text := send("PUT", buildUpdate(t, nil)); code != http.StatusUnprocessableEntity || !strings.Contains(text, "not signed") {
 		t.Errorf("unsigned: %d %s", code, text)
 	}
-	let = false
-	if code, _ := ask("PUT", made(t, key("us"))); code != http.StatusUnauthorized || len(b.entries()) != 1 {
+	allow = false
+	if code, _ := send("PUT", buildUpdate(t, testKey("us"))); code != http.StatusUnauthorized || len(b.bootEntries()) != 1 {
 		t.Errorf("a stranger: %d", code)
 	}
-	let = true
-	if code, text := ask("PUT", made(t, key("us"))); code != http.StatusOK || !strings.Contains(text, "Release 0.2 is installed") {
+	allow = true
+	if code, text := send("PUT", buildUpdate(t, testKey("us"))); code != http.StatusOK || !strings.Contains(text, "Release 0.2 is installed") {
 		t.Errorf("good: %d %s", code, text)
 	}
 }
 
-func TestExplainHasWordsForEverything(t *testing.T) {
-	for _, err := range []error{bundle.ErrNewer, bundle.ErrDamaged, ErrBusy, context.Canceled, errors.New("write /dev/vda3: input/output error")} {
-		if got := Explain(nil, fmt.Errorf("install update: %w", err)); !strings.Contains(got, "goes on as before") {
+func TestDescribeError_CoversAllErrors(t *testing.T) {
+	for _, err := range []error{bundle.ErrNewerFormat, bundle.ErrCorrupt, ErrInstallInProgress, context.Canceled, errors.New("write /dev/vda3: input/output error")} {
+		if got := DescribeError(nil, fmt.Errorf("install update: %w", err)); !strings.Contains(got, "goes on as before") {
 			t.Errorf("%v: %q", err, got)
 		}
 	}
 }
 
-func TestTrustedKeys(t *testing.T) {
+func TestReadTrustedKeys_ValidatesFile(t *testing.T) {
 	const name = "etc/redhen/update.pub"
-	good := hex.EncodeToString(key("us").Public().(ed25519.PublicKey))
+	good := hex.EncodeToString(testKey("us").Public().(ed25519.PublicKey))
 	for text, want := range map[string]int{"": 0, good + "\n": 1, good + "\n" + good: 2, "nonsense": -1, good[:10]: -1, strings.Repeat(good+"\n", 9): -1} {
-		keys, err := trusted(fstest.MapFS{name: {Data: []byte(text)}})
+		keys, err := readTrustedKeys(fstest.MapFS{name: {Data: []byte(text)}})
 		if (err != nil) != (want < 0) || err == nil && len(keys) != want {
 			t.Errorf("%.40q: %d keys, %v; want %d", text, len(keys), err, want)
 		}
 	}
-	if _, err := trusted(fstest.MapFS{}); err == nil {
+	if _, err := readTrustedKeys(fstest.MapFS{}); err == nil {
 		t.Error("an image without the file trusts somebody")
 	}
 }
 
-func TestHereIsNoCard(t *testing.T) {
-	if _, err := Here(); err != nil && !errors.Is(err, slot.ErrNoSlots) {
+func TestLocalConfig_ReportsNoSlotsWithoutCard(t *testing.T) {
+	if _, err := LocalConfig(); err != nil && !errors.Is(err, slot.ErrNoSlots) {
 		t.Errorf("got %v", err)
 	}
 }
 
 // Half an update file, left by a power cut, does not take the room of people's files for ever.
-func TestWhatACutLeftGoes(t *testing.T) {
-	b := newBox(t, func(c *Config) { c.Dir = t.TempDir() })
-	left := b.shelf.begin()
-	left.Close()
-	if _, err := b.Install(t.Context(), bytes.NewReader(made(t, key("us")))); err != nil {
+func TestInstall_RemovesLeftoverTempFile(t *testing.T) {
+	b := newTestBox(t, func(c *Config) { c.StoreDir = t.TempDir() })
+	leftover := b.store.createTemp()
+	leftover.Close()
+	if _, err := b.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us")))); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(left.Name()); err == nil {
+	if _, err := os.Stat(leftover.Name()); err == nil {
 		t.Error("it is still there")
 	}
 }
 
 // A friend whose file has rotted offers it all the same, and must not stand before the others for ever.
-func TestEveryFriendGetsATurn(t *testing.T) {
-	b, from := newBox(t), updated(t, 0)
-	from.InReach = func() []ident.BoxID { return []ident.BoxID{"one", "other"} }
-	from.Now = func() time.Time { return time.Now().Add(2 * Canary) }
+func TestFindBestOffer_VariesPeer(t *testing.T) {
+	b, from := newTestBox(t), newUpdatedPeer(t, 0)
+	from.OnlinePeers = func() []ident.BoxID { return []ident.BoxID{"one", "other"} }
+	from.Now = func() time.Time { return time.Now().Add(2 * DefaultCanaryPeriod) }
 	asked := map[ident.BoxID]bool{}
 	for range 64 {
-		box, _, _ := b.best(t.Context(), from)
-		asked[box] = true
+		testBox, _, _ := b.findBestOffer(t.Context(), from)
+		asked[testBox] = true
 	}
 	if len(asked) != 2 {
 		t.Errorf("it would fetch from %v alone", asked)

@@ -17,41 +17,41 @@ import (
 )
 
 const (
-	rootRecord  = 5
-	firstRecord = 24 // those before are the file system's own
-	// maxKnown bounds the names whose records are remembered.
-	maxKnown = 100_000
+	rootDirRecord   = 5
+	firstUserRecord = 24 // those before are the file system's own
+	// maxCachedEntries bounds the names whose records are remembered.
+	maxCachedEntries = 100_000
 )
 
 // Attributes of a file whose bytes are not on the disk as they are ([MS-FSCC] 2.6).
 const (
-	sparse, reparse = 0x200, 0x400 // both: packed by Windows itself, or a stand-in for a file in a cloud
-	elsewhere       = 0x1000 | 0x40000 | 0x400000
-	encrypted       = 0x4000
+	attrSparse, attrReparsePoint = 0x200, 0x400 // both: packed by Windows itself, or a stand-in for a file in a cloud
+	attrStoredRemotely           = 0x1000 | 0x40000 | 0x400000
+	attrEncrypted                = 0x4000
 )
 
-// ErrDamaged says that the disk has something that NTFS cannot have.
-var ErrDamaged = errors.New("ntfs: damaged")
+// ErrCorrupt says that the disk has something that NTFS cannot have.
+var ErrCorrupt = errors.New("ntfs: damaged")
 
 // Volume is one that is open. It is safe for concurrent use.
 type Volume struct {
-	mu      sync.Mutex // guards all
-	device  *device
-	ntfs    *parser.NTFSContext
-	folders map[string]map[string]*info // by path and name
-	known   int
+	mu               sync.Mutex // guards all
+	device           *errorRecordingDevice
+	ntfs             *parser.NTFSContext
+	dirCache         map[string]map[string]*fileInfo // by path and name
+	numCachedEntries int
 }
 
-// device remembers an error of the disk: the parser passes over what it cannot read, and fills it with zeros.
-type device struct {
+// errorRecordingDevice remembers an error of the disk: the parser passes over what it cannot read, and fills it with zeros.
+type errorRecordingDevice struct {
 	*os.File
 	err error
 }
 
-func (d *device) ReadAt(b []byte, off int64) (int, error) {
+func (d *errorRecordingDevice) ReadAt(b []byte, off int64) (int, error) {
 	n, err := d.File.ReadAt(b, off)
 	if err == io.EOF {
-		err = ErrDamaged
+		err = ErrCorrupt
 	}
 	if err != nil {
 		d.err = err
@@ -65,8 +65,8 @@ func Open(name string) (*Volume, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &Volume{device: &device{File: f}, folders: map[string]map[string]*info{}}
-	err = v.do(func() error {
+	v := &Volume{device: &errorRecordingDevice{File: f}, dirCache: map[string]map[string]*fileInfo{}}
+	err = v.withParser(func() error {
 		paged, err := parser.NewPagedReader(v.device, 4096, 512)
 		if err == nil {
 			v.ntfs, err = parser.GetNTFSContext(paged, 0)
@@ -82,13 +82,13 @@ func Open(name string) (*Volume, error) {
 // Close closes the device.
 func (v *Volume) Close() error { return v.device.Close() }
 
-// do calls the parser; what it met on the way is an error.
-func (v *Volume) do(fn func() error) (err error) {
+// withParser calls the parser; what it met on the way is an error.
+func (v *Volume) withParser(fn func() error) (err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: %v", ErrDamaged, p)
+			err = fmt.Errorf("%w: %v", ErrCorrupt, p)
 		} else if v.device.err != nil {
 			err = v.device.err
 		}
@@ -99,9 +99,9 @@ func (v *Volume) do(fn func() error) (err error) {
 
 // ReadDir lists a folder by name, "." for the top. With an error it returns what could be read.
 func (v *Volume) ReadDir(name string) (entries []fs.DirEntry, _ error) {
-	err := v.do(func() error {
-		delete(v.folders, path.Clean(name)) // so that what cannot be read is told
-		all, err := v.folder(path.Clean(name))
+	err := v.withParser(func() error {
+		delete(v.dirCache, path.Clean(name)) // so that what cannot be read is told
+		all, err := v.cachedDirEntries(path.Clean(name))
 		for _, i := range all {
 			entries = append(entries, fs.FileInfoToDirEntry(i))
 		}
@@ -111,11 +111,11 @@ func (v *Volume) ReadDir(name string) (entries []fs.DirEntry, _ error) {
 	return entries, err
 }
 
-func (v *Volume) find(name string) (*info, error) {
+func (v *Volume) lookup(name string) (*fileInfo, error) {
 	if name == "." || name == "/" {
-		return &info{name: ".", record: rootRecord, dir: true}, nil
+		return &fileInfo{name: ".", mftRecord: rootDirRecord, isDir: true}, nil
 	}
-	all, err := v.folder(path.Dir(name))
+	all, err := v.cachedDirEntries(path.Dir(name))
 	if i := all[path.Base(name)]; i != nil {
 		v.device.err = nil // of its neighbours
 		return i, nil
@@ -123,57 +123,57 @@ func (v *Volume) find(name string) (*info, error) {
 	return nil, errors.Join(err, fs.ErrNotExist)
 }
 
-func (v *Volume) folder(name string) (map[string]*info, error) {
-	if all, ok := v.folders[name]; ok {
+func (v *Volume) cachedDirEntries(name string) (map[string]*fileInfo, error) {
+	if all, ok := v.dirCache[name]; ok {
 		return all, nil
 	}
-	dir, err := v.find(name)
+	dir, err := v.lookup(name)
 	if err != nil {
 		return nil, err
 	}
-	all, err := v.list(dir.record)
-	if v.known += len(all); v.known > maxKnown {
-		v.folders, v.known = map[string]map[string]*info{}, len(all)
+	all, err := v.readDirRecord(dir.mftRecord)
+	if v.numCachedEntries += len(all); v.numCachedEntries > maxCachedEntries {
+		v.dirCache, v.numCachedEntries = map[string]map[string]*fileInfo{}, len(all)
 	}
-	v.folders[name] = all
+	v.dirCache[name] = all
 	return all, err
 }
 
-// maxIndex bounds the index of one folder, in bytes: that of some 300,000 names.
-const maxIndex = 64 << 20
+// maxIndexBytes bounds the index of one folder, in bytes: that of some 300,000 names.
+const maxIndexBytes = 64 << 20
 
-// list goes by the records of the files: an index may still name what was removed or moved.
-func (v *Volume) list(folder int64) (all map[string]*info, err error) {
-	dir, err := v.ntfs.GetMFT(folder)
+// readDirRecord goes by the records of the files: an index may still name what was removed or moved.
+func (v *Volume) readDirRecord(dirRecord int64) (all map[string]*fileInfo, err error) {
+	dir, err := v.ntfs.GetMFT(dirRecord)
 	if err != nil {
 		return nil, err
 	}
 	for _, a := range dir.EnumerateAttributes(v.ntfs) {
-		if a.Type().Value == parser.ATTR_TYPE_INDEX_ALLOCATION && a.DataSize() > maxIndex {
-			return nil, ErrDamaged
+		if a.Type().Value == parser.ATTR_TYPE_INDEX_ALLOCATION && a.DataSize() > maxIndexBytes {
+			return nil, ErrCorrupt
 		}
 	}
-	all = map[string]*info{}
-	for _, named := range dir.Dir(v.ntfs) {
-		record := int64(named.MftReference())
-		if record < firstRecord {
+	all = map[string]*fileInfo{}
+	for _, indexEntry := range dir.Dir(v.ntfs) {
+		record := int64(indexEntry.MftReference())
+		if record < firstUserRecord {
 			continue
 		}
-		e, bad := v.ntfs.GetMFT(record)
-		if bad != nil {
-			err = fmt.Errorf("%w: %w", ErrDamaged, bad)
-		} else if i := v.describe(e, folder); i != nil {
-			i.record, all[i.name] = record, i
+		e, recordErr := v.ntfs.GetMFT(record)
+		if recordErr != nil {
+			err = fmt.Errorf("%w: %w", ErrCorrupt, recordErr)
+		} else if i := v.fileInfoOf(e, dirRecord); i != nil {
+			i.mftRecord, all[i.name] = record, i
 		}
 	}
 	return all, err
 }
 
-// describe returns nil for what is not in the folder.
-func (v *Volume) describe(e *parser.MFT_ENTRY, folder int64) *info {
-	i := &info{dir: e.Flags().IsSet("DIRECTORY")}
+// fileInfoOf returns nil for what is not in the folder.
+func (v *Volume) fileInfoOf(e *parser.MFT_ENTRY, dirRecord int64) *fileInfo {
+	i := &fileInfo{isDir: e.Flags().IsSet("DIRECTORY")}
 	for _, n := range e.FileName(v.ntfs) {
-		if int64(n.MftReference()) == folder && n.NameType().Name != "DOS" {
+		if int64(n.MftReference()) == dirRecord && n.NameType().Name != "DOS" {
 			i.name = n.Name()
 		}
 	}
@@ -193,21 +193,21 @@ func (v *Volume) describe(e *parser.MFT_ENTRY, folder int64) *info {
 
 // Open opens a file or folder. A file is an io.ReaderAt; one that is encrypted, or kept elsewhere, is fs.ErrPermission.
 func (v *Volume) Open(name string) (fs.File, error) {
-	f := &file{}
-	err := v.do(func() (err error) {
-		if f.info, err = v.find(path.Clean(name)); err != nil || f.info.dir {
+	f := &openFile{}
+	err := v.withParser(func() (err error) {
+		if f.info, err = v.lookup(path.Clean(name)); err != nil || f.info.isDir {
 			f.SectionReader = io.NewSectionReader(nil, 0, 0)
 			return err
 		}
-		if a := f.info.attributes; a&(elsewhere|encrypted) != 0 || a&(sparse|reparse) == sparse|reparse {
+		if a := f.info.attributes; a&(attrStoredRemotely|attrEncrypted) != 0 || a&(attrSparse|attrReparsePoint) == attrSparse|attrReparsePoint {
 			return fs.ErrPermission
 		}
-		e, err := v.ntfs.GetMFT(f.info.record)
+		e, err := v.ntfs.GetMFT(f.info.mftRecord)
 		if err != nil {
 			return err
 		}
 		data, err := parser.OpenStream(v.ntfs, e, parser.ATTR_TYPE_DATA, parser.WILDCARD_STREAM_ID, "")
-		f.SectionReader = io.NewSectionReader(stream{v, data}, 0, f.info.size)
+		f.SectionReader = io.NewSectionReader(contentReader{v, data}, 0, f.info.size)
 		return err
 	})
 	if err != nil {
@@ -216,18 +216,18 @@ func (v *Volume) Open(name string) (fs.File, error) {
 	return f, nil
 }
 
-type stream struct {
-	v    *Volume
-	data io.ReaderAt
+type contentReader struct {
+	volume *Volume
+	data   io.ReaderAt
 }
 
 // ReadAt is asked only for what the file has.
-func (s stream) ReadAt(b []byte, off int64) (int, error) {
-	err := s.v.do(func() error {
+func (s contentReader) ReadAt(b []byte, off int64) (int, error) {
+	err := s.volume.withParser(func() error {
 		for done := 0; done < len(b); {
 			n, err := s.data.ReadAt(b[done:], off+int64(done))
 			if done += n; n == 0 || err != nil && err != io.EOF {
-				return ErrDamaged
+				return ErrCorrupt
 			}
 		}
 		return nil
@@ -238,30 +238,30 @@ func (s stream) ReadAt(b []byte, off int64) (int, error) {
 	return len(b), nil
 }
 
-type file struct {
+type openFile struct {
 	*io.SectionReader
-	info *info
+	info *fileInfo
 }
 
-func (f *file) Stat() (fs.FileInfo, error) { return f.info, nil }
-func (f *file) Close() error               { return nil }
+func (f *openFile) Stat() (fs.FileInfo, error) { return f.info, nil }
+func (f *openFile) Close() error               { return nil }
 
-type info struct {
-	name         string
-	record, size int64
-	attributes   uint64
-	modified     time.Time
-	dir          bool
+type fileInfo struct {
+	name            string
+	mftRecord, size int64
+	attributes      uint64
+	modified        time.Time
+	isDir           bool
 }
 
-func (i *info) Name() string       { return i.name }
-func (i *info) Size() int64        { return i.size }
-func (i *info) ModTime() time.Time { return i.modified }
-func (i *info) IsDir() bool        { return i.dir }
-func (i *info) Sys() any           { return nil }
+func (i *fileInfo) Name() string       { return i.name }
+func (i *fileInfo) Size() int64        { return i.size }
+func (i *fileInfo) ModTime() time.Time { return i.modified }
+func (i *fileInfo) IsDir() bool        { return i.isDir }
+func (i *fileInfo) Sys() any           { return nil }
 
-func (i *info) Mode() fs.FileMode {
-	if i.dir {
+func (i *fileInfo) Mode() fs.FileMode {
+	if i.isDir {
 		return fs.ModeDir
 	}
 	return 0

@@ -14,13 +14,13 @@ import (
 	"testing"
 )
 
-// made returns an image that the programs of NTFS-3G wrote, and its files.
-func made(t testing.TB) (image string, files map[string][]byte) {
+// makeTestImage returns an image that the programs of NTFS-3G wrote, and its files.
+func makeTestImage(t testing.TB) (image string, files map[string][]byte) {
 	if _, err := exec.LookPath("ntfscp"); err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	image, one := filepath.Join(dir, "disk"), filepath.Join(dir, "file")
+	image, sourceFile := filepath.Join(dir, "disk"), filepath.Join(dir, "file")
 	err := errors.Join(os.WriteFile(image, make([]byte, 4<<20), 0o600), exec.Command("mkntfs", "-FQq", image).Run())
 	files = map[string][]byte{"Grüße 🥚.jpg": make([]byte, 700_001), "empty": {}}
 	for i := range 30 { // more than the folder's own record holds
@@ -29,9 +29,9 @@ func made(t testing.TB) (image string, files map[string][]byte) {
 	noise := rand.NewChaCha8([32]byte{})
 	for name, b := range files {
 		noise.Read(b)
-		cp := exec.Command("ntfscp", image, one, name)
+		cp := exec.Command("ntfscp", image, sourceFile, name)
 		cp.Env = []string{"LC_ALL=C.UTF-8"}
-		err = errors.Join(err, os.WriteFile(one, b, 0o600), cp.Run())
+		err = errors.Join(err, os.WriteFile(sourceFile, b, 0o600), cp.Run())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -39,7 +39,7 @@ func made(t testing.TB) (image string, files map[string][]byte) {
 	return image, files
 }
 
-func read(image string) (map[string][]byte, error) {
+func readAllFiles(image string) (map[string][]byte, error) {
 	v, err := Open(image)
 	if err != nil {
 		return nil, err
@@ -48,18 +48,18 @@ func read(image string) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	entries, err := v.ReadDir(".")
 	for _, e := range entries {
-		f, bad := v.Open(e.Name())
-		if bad == nil {
-			all[e.Name()], bad = io.ReadAll(io.LimitReader(f, 1<<20))
+		f, fileErr := v.Open(e.Name())
+		if fileErr == nil {
+			all[e.Name()], fileErr = io.ReadAll(io.LimitReader(f, 1<<20))
 		}
-		err = errors.Join(err, bad)
+		err = errors.Join(err, fileErr)
 	}
 	return all, err
 }
 
-func TestFilesAreReadAndADiskThatEndsEarlyIsAnError(t *testing.T) {
-	image, want := made(t)
-	got, err := read(image)
+func TestVolume_ReadsFilesAndDetectsTruncation(t *testing.T) {
+	image, want := makeTestImage(t)
+	got, err := readAllFiles(image)
 	if err != nil || len(got) != len(want) {
 		t.Fatalf("%d files of %d: %v", len(got), len(want), err)
 	}
@@ -68,28 +68,28 @@ func TestFilesAreReadAndADiskThatEndsEarlyIsAnError(t *testing.T) {
 			t.Errorf("%s has other bytes", name)
 		}
 	}
-	whole, _ := os.ReadFile(image)
-	if err := os.Truncate(image, int64(bytes.Index(whole, want["Grüße 🥚.jpg"][600_000:600_100]))); err != nil {
+	imageBytes, _ := os.ReadFile(image)
+	if err := os.Truncate(image, int64(bytes.Index(imageBytes, want["Grüße 🥚.jpg"][600_000:600_100]))); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := read(image); err == nil {
+	if _, err := readAllFiles(image); err == nil {
 		t.Error("what the disk does not give was read")
 	}
 }
 
 // FuzzRecords changes the boot sector and the records of the files: reading ends, without a panic.
 func FuzzRecords(f *testing.F) {
-	image, _ := made(f)
-	whole, _ := os.ReadFile(image)
+	image, _ := makeTestImage(f)
+	imageBytes, _ := os.ReadFile(image)
 	f.Add(uint32(13), []byte{0})
 	f.Add(uint32(16384+5*1024+56), []byte{255, 255, 255, 255, 1})
 	f.Fuzz(func(t *testing.T, at uint32, b []byte) {
-		changed := bytes.Clone(whole)
+		changed := bytes.Clone(imageBytes)
 		copy(changed[at%(120<<10):], b)
 		name := filepath.Join(t.TempDir(), "disk")
 		if err := os.WriteFile(name, changed, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		read(name)
+		readAllFiles(name)
 	})
 }

@@ -15,69 +15,69 @@ import (
 
 // Addresses that are given out: the last byte of the first and the last one, for so long.
 const (
-	first, last = 10, 250
-	leaseTime   = 10 * time.Minute
+	firstHostByte, lastHostByte = 10, 250
+	leaseDuration               = 10 * time.Minute
 )
 
-// desk gives out addresses, to each guest the same as long as there are enough.
-type desk struct {
-	box net.IP // that gives them out
+// dhcpServer gives out addresses, to each guest the same as long as there are enough.
+type dhcpServer struct {
+	serverIP net.IP // that gives them out
 
-	mu    sync.Mutex // guards given and next
-	given map[string]byte
-	next  byte
+	mu           sync.Mutex // guards given and next
+	assigned     map[string]byte
+	nextHostByte byte
 }
 
-// of returns the address of a guest.
-func (d *desk) of(guest net.HardwareAddr) net.IP {
+// addressFor returns the address of a guest.
+func (d *dhcpServer) addressFor(client net.HardwareAddr) net.IP {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	n, ok := d.given[guest.String()]
+	n, ok := d.assigned[client.String()]
 	if !ok {
-		if d.next < first || d.next > last {
-			d.next, d.given = first, map[string]byte{} // all are out: it begins anew
+		if d.nextHostByte < firstHostByte || d.nextHostByte > lastHostByte {
+			d.nextHostByte, d.assigned = firstHostByte, map[string]byte{} // all are out: it begins anew
 		}
-		n = d.next
-		d.next++
-		d.given[guest.String()] = n
+		n = d.nextHostByte
+		d.nextHostByte++
+		d.assigned[client.String()] = n
 	}
-	ip := slices.Clone(d.box)
+	ip := slices.Clone(d.serverIP)
 	ip[3] = n
 	return ip
 }
 
-// answer is what a guest gets to a message; nil: nothing (RFC 2131, 4.3).
-func (d *desk) answer(m *dhcpv4.DHCPv4) (*dhcpv4.DHCPv4, error) {
-	box, yours := d.box, d.of(m.ClientHWAddr)
-	kind := dhcpv4.MessageTypeOffer
+// replyTo is what a guest gets to a message; nil: nothing (RFC 2131, 4.3).
+func (d *dhcpServer) replyTo(m *dhcpv4.DHCPv4) (*dhcpv4.DHCPv4, error) {
+	serverIP, clientIP := d.serverIP, d.addressFor(m.ClientHWAddr)
+	replyType := dhcpv4.MessageTypeOffer
 	switch m.MessageType() {
 	case dhcpv4.MessageTypeDiscover:
 	case dhcpv4.MessageTypeRequest:
-		kind = dhcpv4.MessageTypeAck
+		replyType = dhcpv4.MessageTypeAck
 		wanted := m.RequestedIPAddress()
 		if wanted == nil || wanted.IsUnspecified() {
 			wanted = m.ClientIPAddr
 		}
-		if server := m.ServerIdentifier(); server != nil && !server.Equal(box) {
+		if server := m.ServerIdentifier(); server != nil && !server.Equal(serverIP) {
 			return nil, nil // it took another's offer
 		}
-		if !wanted.Equal(yours) {
-			return dhcpv4.NewReplyFromRequest(m, dhcpv4.WithMessageType(dhcpv4.MessageTypeNak), dhcpv4.WithOption(dhcpv4.OptServerIdentifier(box)))
+		if !wanted.Equal(clientIP) {
+			return dhcpv4.NewReplyFromRequest(m, dhcpv4.WithMessageType(dhcpv4.MessageTypeNak), dhcpv4.WithOption(dhcpv4.OptServerIdentifier(serverIP)))
 		}
 	default:
 		return nil, nil
 	}
-	return dhcpv4.NewReplyFromRequest(m, dhcpv4.WithMessageType(kind), dhcpv4.WithYourIP(yours), dhcpv4.WithServerIP(box),
-		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(box)), dhcpv4.WithLeaseTime(uint32(leaseTime.Seconds())),
-		dhcpv4.WithNetmask(net.CIDRMask(24, 32)), dhcpv4.WithRouter(box), dhcpv4.WithDNS(box))
+	return dhcpv4.NewReplyFromRequest(m, dhcpv4.WithMessageType(replyType), dhcpv4.WithYourIP(clientIP), dhcpv4.WithServerIP(serverIP),
+		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(serverIP)), dhcpv4.WithLeaseTime(uint32(leaseDuration.Seconds())),
+		dhcpv4.WithNetmask(net.CIDRMask(24, 32)), dhcpv4.WithRouter(serverIP), dhcpv4.WithDNS(serverIP))
 }
 
-// ServeAddresses gives out addresses of the network box/24 on an interface until ctx ends.
+// ServeDHCP gives out addresses of the network box/24 on an interface until ctx ends.
 // Router and name server are box, an IPv4 address that the interface has.
-func ServeAddresses(ctx context.Context, iface string, box netip.Addr) error {
-	d := &desk{box: box.AsSlice(), given: map[string]byte{}, next: first}
+func ServeDHCP(ctx context.Context, iface string, serverIP netip.Addr) error {
+	d := &dhcpServer{serverIP: serverIP.AsSlice(), assigned: map[string]byte{}, nextHostByte: firstHostByte}
 	s, err := server4.NewServer(iface, &net.UDPAddr{IP: net.IPv4zero, Port: dhcpv4.ServerPort}, func(conn net.PacketConn, peer net.Addr, m *dhcpv4.DHCPv4) {
-		reply, err := d.answer(m)
+		reply, err := d.replyTo(m)
 		if err == nil && reply != nil {
 			conn.WriteTo(reply.ToBytes(), peer) // who does not get it asks again
 		}

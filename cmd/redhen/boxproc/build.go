@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// ProgramVariable is the environment variable that holds the path of redhen in end-to-end tests.
-const ProgramVariable = "REDHEN_TEST_PROGRAM"
+// ProgramEnvVar is the environment variable that holds the path of redhen in end-to-end tests.
+const ProgramEnvVar = "REDHEN_TEST_PROGRAM"
 
 // Build builds redhen into dir, with flags for go build, and returns its path.
 func Build(dir string, flags ...string) (string, error) {
@@ -20,10 +20,10 @@ func Build(dir string, flags ...string) (string, error) {
 	return path, nil
 }
 
-// WithProgram runs tests with [ProgramVariable] set, and returns their exit code. It builds redhen
+// RunTestsWithProgram runs tests with [ProgramEnvVar] set, and returns their exit code. It builds redhen
 // unless the variable is set already.
-func WithProgram(tests func() int) int {
-	if os.Getenv(ProgramVariable) != "" {
+func RunTestsWithProgram(tests func() int) int {
+	if os.Getenv(ProgramEnvVar) != "" {
 		return tests()
 	}
 	dir, err := os.MkdirTemp("", "redhen-program-")
@@ -37,6 +37,6 @@ func WithProgram(tests func() int) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
-	os.Setenv(ProgramVariable, path)
+	os.Setenv(ProgramEnvVar, path)
 	return tests()
 }

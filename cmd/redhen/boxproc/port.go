@@ -18,16 +18,16 @@ func FreePort() (int, error) {
 			continue
 		}
 		u.Close()
-		if reserve(port) == nil {
+		if reservePort(port) == nil {
 			return port, nil
 		}
 	}
 	return 0, errors.New("find a free port: none is free for both TCP and UDP")
 }
 
-// reserve binds a socket that never listens and is never closed. It does so alone, and then lets in who
+// reservePort binds a socket that never listens and is never closed. It does so alone, and then lets in who
 // binds with SO_REUSEADDR, as servers do (socket(7)).
-func reserve(port int) error {
+func reservePort(port int) error {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Remove removes a folder into which processes may still write while they end.
-func Remove(dir string) error {
+// RemoveAllWithRetry removes a folder into which processes may still write while they end.
+func RemoveAllWithRetry(dir string) error {
 	var err error
 	for range 600 {
 		if err = os.RemoveAll(dir); err == nil {

@@ -12,21 +12,21 @@ import (
 	"time"
 )
 
-// albumPhotos is how many of the newest photos the person shows.
-const albumPhotos = 9
+// albumPhotoCount is how many of the newest photos the person shows.
+const albumPhotoCount = 9
 
-// ticks finds the people on the page that asks who sees something.
-var ticks = regexp.MustCompile(`name="who" value="(\w+)"`)
+// userCheckboxPattern finds the people on the page that asks who sees something.
+var userCheckboxPattern = regexp.MustCompile(`name="who" value="(\w+)"`)
 
-// showAlbum has the person show photos to all keepers, by the pages. The first of them gives a heart, and comments.
-func (d *demo) showAlbum(ctx context.Context, uploads []sample) error {
-	robin, err := d.visit(ctx, 0, person)
+// shareAlbum has the person show photos to all keepers, by the pages. The first of them gives a heart, and comments.
+func (d *demoCircle) shareAlbum(ctx context.Context, uploads []davRequest) error {
+	robin, err := d.logIn(ctx, 0, userLogin)
 	if err != nil {
 		return err
 	}
 	form := url.Values{"title": {"Out and about"}, "photos": {"yes"}}
 	for _, s := range uploads {
-		if s.method == http.MethodPut && len(form["pick"]) < albumPhotos {
+		if s.method == http.MethodPut && len(form["pick"]) < albumPhotoCount {
 			form.Add("pick", s.path)
 		}
 	}
@@ -36,7 +36,7 @@ func (d *demo) showAlbum(ctx context.Context, uploads []sample) error {
 		if err != nil {
 			return err
 		}
-		for _, who := range ticks.FindAllStringSubmatch(body, -1) {
+		for _, who := range userCheckboxPattern.FindAllStringSubmatch(body, -1) {
 			form.Add("who", who[1])
 			form.Add("may-"+who[1], "add")
 		}
@@ -45,7 +45,7 @@ func (d *demo) showAlbum(ctx context.Context, uploads []sample) error {
 	if err != nil {
 		return err
 	}
-	keeper, err := d.visit(ctx, 0, keeperOf(0))
+	keeper, err := d.logIn(ctx, 0, keeperLogin(0))
 	if err != nil {
 		return err
 	}
@@ -58,29 +58,29 @@ func (d *demo) showAlbum(ctx context.Context, uploads []sample) error {
 	return err
 }
 
-// visitor is somebody who is logged in at a box.
-type visitor struct {
-	client http.Client
-	base   string
+// webSession is somebody who is logged in at a box.
+type webSession struct {
+	client  http.Client
+	baseURL string
 }
 
-func (d *demo) visit(ctx context.Context, box int, login string) (*visitor, error) {
+func (d *demoCircle) logIn(ctx context.Context, box int, login string) (*webSession, error) {
 	jar, err := cookiejar.New(nil)
 	if err != nil {
 		return nil, fmt.Errorf("demo: %w", err)
 	}
-	v := &visitor{http.Client{Jar: jar}, d.boxes[box].URL()}
-	_, _, err = v.send(ctx, http.MethodPost, "/login", url.Values{"login": {login}, "password": {password}})
+	v := &webSession{http.Client{Jar: jar}, d.boxes[box].URL()}
+	_, _, err = v.send(ctx, http.MethodPost, "/login", url.Values{"login": {login}, "password": {demoPassword}})
 	return v, err
 }
 
 // send returns the path and the text of the page that a request leads to.
-func (v *visitor) send(ctx context.Context, method, path string, form url.Values) (at, body string, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, v.base+path, reader(form.Encode()))
+func (v *webSession) send(ctx context.Context, method, path string, form url.Values) (finalPath, body string, err error) {
+	req, err := http.NewRequestWithContext(ctx, method, v.baseURL+path, newBodyReader(form.Encode()))
 	if err != nil {
 		return "", "", fmt.Errorf("demo: %w", err)
 	}
-	req.Header.Set("Origin", v.base)
+	req.Header.Set("Origin", v.baseURL)
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	resp, err := v.client.Do(req)
 	if err != nil {

@@ -30,42 +30,42 @@ import (
 
 // Config says how large the demo is.
 type Config struct {
-	Program string    // the path of redhen
-	Out     io.Writer // is told where everything is
-	Boxes   int       // 1 to 9
-	Dir     string    // where states are kept; "" = a temporary folder, removed at the end
-	Once    bool      // end as soon as a file and the sites were read at every box
-	LAN     bool      // the pages are open to the local network, for a phone
-	App     string    // an .xdc file that becomes a site; "" = a starter
+	Program         string    // the path of redhen
+	Out             io.Writer // is told where everything is
+	NumBoxes        int       // 1 to 9
+	Dir             string    // where states are kept; "" = a temporary folder, removed at the end
+	ExitAfterVerify bool      // end as soon as a file and the sites were read at every box
+	ServeOnLAN      bool      // the pages are open to the local network, for a phone
+	XDCAppPath      string    // an .xdc file that becomes a site; "" = a starter
 }
 
 // The people of the demo.
 const (
-	person   = "robin"
-	password = "robin likes eggs"
+	userLogin    = "robin"
+	demoPassword = "robin likes eggs"
 )
 
-const patience = 5 * time.Minute
+const setupTimeout = 5 * time.Minute
 
-// demo is a running demo.
-type demo struct {
+// demoCircle is a running demo.
+type demoCircle struct {
 	Config
 	boxes []*boxproc.Box
-	kept  plan
+	saved savedSettings
 	sites []api.Site
 }
 
-// plan is what stays the same when a demo is started again on its folder.
-type plan struct {
-	HTTP []string `json:"http"`
-	P2P  []int    `json:"p2p"`
-	// Device is a password of the person's for programs: over plain http, Windows takes no other.
-	Device string `json:"device,omitempty"`
+// savedSettings is what stays the same when a demo is started again on its folder.
+type savedSettings struct {
+	HTTPAddrs []string `json:"http"`
+	P2PPorts  []int    `json:"p2p"`
+	// AppPassword is a password of the person's for programs: over plain http, Windows takes no other.
+	AppPassword string `json:"device,omitempty"`
 }
 
 // Run runs the demo until ctx ends. No process and no temporary folder is left.
 func Run(ctx context.Context, cfg Config) (err error) {
-	d := &demo{Config: cfg}
+	d := &demoCircle{Config: cfg}
 	if d.Dir == "" {
 		if d.Dir, err = os.MkdirTemp("", "redhen-demo-"); err != nil {
 			return fmt.Errorf("demo: %w", err)
@@ -73,45 +73,45 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		defer func() { err = errors.Join(err, os.RemoveAll(d.Dir)) }()
 	}
 	defer func() { boxproc.StopAll(d.boxes...) }()
-	err = d.start(ctx)
+	err = d.startBoxes(ctx)
 	if err == nil {
-		err = d.settle(ctx)
+		err = d.setUpCircle(ctx)
 	}
 	if err == nil {
 		d.sites, err = d.boxes[0].Sites(ctx)
 	}
 	if err != nil {
-		return d.failed(ctx, err)
+		return d.reportFailure(ctx, err)
 	}
-	if d.Once {
-		return d.readEverywhere(ctx)
+	if d.ExitAfterVerify {
+		return d.verifyAllBoxes(ctx)
 	}
-	d.tell()
+	d.printInstructions()
 	<-ctx.Done()
 	fmt.Fprintln(d.Out, "\nStopping the boxes …")
 	return nil
 }
 
-// failed shows how the log of every box ends. An error that comes from being stopped is none.
-func (d *demo) failed(ctx context.Context, err error) error {
+// reportFailure shows how the log of every box ends. An error that comes from being stopped is none.
+func (d *demoCircle) reportFailure(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return nil
 	}
 	for _, b := range d.boxes {
-		fmt.Fprintf(d.Out, "%s ends:\n%s\n", filepath.Base(b.Log), boxproc.LastWords(b.Log, 12))
+		fmt.Fprintf(d.Out, "%s ends:\n%s\n", filepath.Base(b.LogFile), boxproc.LogTail(b.LogFile, 12))
 	}
 	return err
 }
 
-// start starts the boxes, on the ports that they had before if the folder knows them.
-func (d *demo) start(ctx context.Context) (err error) {
-	if d.kept, err = d.plan(); err != nil {
+// startBoxes starts the boxes, on the ports that they had before if the folder knows them.
+func (d *demoCircle) startBoxes(ctx context.Context) (err error) {
+	if d.saved, err = d.loadOrCreateSettings(); err != nil {
 		return err
 	}
-	p, flags := d.kept, []string{"--promote-after=0"} // as long as people's boxes wait
-	for i := range d.Boxes {
+	p, flags := d.saved, []string{"--promote-after=0"} // as long as people's boxes wait
+	for i := range d.NumBoxes {
 		name := filepath.Join(d.Dir, "box-"+strconv.Itoa(i+1))
-		b, err := boxproc.Start(ctx, boxproc.Config{Program: d.Program, Dir: name, Log: name + ".log", HTTP: p.HTTP[i], P2P: p.P2P[i], LAN: d.LAN, Flags: flags})
+		b, err := boxproc.Start(ctx, boxproc.Config{Program: d.Program, StateDir: name, LogFile: name + ".log", HTTPAddr: p.HTTPAddrs[i], P2PPort: p.P2PPorts[i], ServeOnLAN: d.ServeOnLAN, ExtraFlags: flags})
 		if err != nil {
 			return fmt.Errorf("demo: %w", err)
 		}
@@ -120,21 +120,21 @@ func (d *demo) start(ctx context.Context) (err error) {
 	return nil
 }
 
-func (d *demo) plan() (p plan, err error) {
+func (d *demoCircle) loadOrCreateSettings() (p savedSettings, err error) {
 	if err := os.MkdirAll(d.Dir, 0o700); err != nil {
 		return p, fmt.Errorf("demo: %w", err)
 	}
-	b, err := atomicfile.Read(d.planFile(), 64<<10)
+	b, err := atomicfile.Read(d.settingsPath(), 64<<10)
 	if err == nil {
 		err = json.Unmarshal(b, &p)
 	}
-	if err == nil && (len(p.HTTP) < d.Boxes || len(p.P2P) < d.Boxes) {
-		return p, fmt.Errorf("demo: %s is of a demo with %d boxes", d.Dir, len(p.HTTP))
+	if err == nil && (len(p.HTTPAddrs) < d.NumBoxes || len(p.P2PPorts) < d.NumBoxes) {
+		return p, fmt.Errorf("demo: %s is of a demo with %d boxes", d.Dir, len(p.HTTPAddrs))
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return p, err
 	}
-	for range d.Boxes {
+	for range d.NumBoxes {
 		web, err := boxproc.FreePort()
 		if err != nil {
 			return p, err
@@ -143,125 +143,125 @@ func (d *demo) plan() (p plan, err error) {
 		if err != nil {
 			return p, err
 		}
-		p.HTTP = append(p.HTTP, net.JoinHostPort("127.0.0.1", strconv.Itoa(web)))
-		p.P2P = append(p.P2P, p2p)
+		p.HTTPAddrs = append(p.HTTPAddrs, net.JoinHostPort("127.0.0.1", strconv.Itoa(web)))
+		p.P2PPorts = append(p.P2PPorts, p2p)
 	}
-	return p, d.keep(p)
+	return p, d.saveSettings(p)
 }
 
-func (d *demo) planFile() string { return filepath.Join(d.Dir, "demo.json") }
+func (d *demoCircle) settingsPath() string { return filepath.Join(d.Dir, "demo.json") }
 
-func (d *demo) keep(p plan) error {
+func (d *demoCircle) saveSettings(p savedSettings) error {
 	b, err := json.Marshal(p)
 	if err != nil {
 		return fmt.Errorf("demo: %w", err)
 	}
-	return atomicfile.Replace(d.planFile(), b)
+	return atomicfile.Replace(d.settingsPath(), b)
 }
 
-// settle makes the circle, the account and the files, unless they are there.
-func (d *demo) settle(ctx context.Context) error {
-	ctx, end := context.WithTimeout(ctx, patience)
-	defer end()
+// setUpCircle makes the circle, the account and the files, unless they are there.
+func (d *demoCircle) setUpCircle(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
+	defer cancel()
 	first := d.boxes[0]
-	me, err := first.Box(ctx)
+	me, err := first.BoxInfo(ctx)
 	if err != nil {
 		return err
 	}
 	if me.Claimed {
-		return d.awaitSafe(ctx)
+		return d.waitForReplication(ctx)
 	}
-	fmt.Fprintf(d.Out, "Founding a circle of %d houses on this machine …\n", d.Boxes)
-	keeper := func(i int) api.Keeper {
-		return api.Keeper{Login: keeperOf(i), FullName: i18n.Capital(keeperOf(i)), Password: password}
+	fmt.Fprintf(d.Out, "Founding a circle of %d houses on this machine …\n", d.NumBoxes)
+	keeper := func(i int) api.KeeperCredentials {
+		return api.KeeperCredentials{Login: keeperLogin(i), FullName: i18n.Capitalize(keeperLogin(i)), Password: demoPassword}
 	}
-	if err := first.Found(ctx, api.Found{Circle: "Demo", House: houseOf(0), Box: boxOf(0), Keeper: keeper(0)}); err != nil {
+	if err := first.CreateCircle(ctx, api.CreateCircleRequest{Circle: "Demo", House: houseName(0), Box: boxName(0), Keeper: keeper(0)}); err != nil {
 		return err
 	}
 	for i, b := range d.boxes[1:] {
-		t, err := first.InviteBox(ctx, api.BoxInvite{Waived: true})
+		t, err := first.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true})
 		if err != nil {
 			return err
 		}
-		join := api.Join{Ticket: t.Text, House: houseOf(i + 1), Box: boxOf(i + 1), Keeper: keeper(i + 1)}
-		if err := b.Join(ctx, join, func(api.Step) {}); err != nil {
+		join := api.JoinRequest{Ticket: t.Text, House: houseName(i + 1), Box: boxName(i + 1), Keeper: keeper(i + 1)}
+		if err := b.JoinCircle(ctx, join, func(api.JoinProgress) {}); err != nil {
 			return err
 		}
 	}
-	if _, err := first.AddAccount(ctx, api.NewAccount{Login: person, FullName: "Robin", Password: password}); err != nil {
+	if _, err := first.AddAccount(ctx, api.AddAccountRequest{Login: userLogin, FullName: "Robin", Password: demoPassword}); err != nil {
 		return err
 	}
-	device, err := first.AddDevice(ctx, person, "file managers")
+	device, err := first.AddAppPassword(ctx, userLogin, "file managers")
 	if err != nil {
 		return err
 	}
-	d.kept.Device = device.Password
-	if err := d.keep(d.kept); err != nil {
+	d.saved.AppPassword = device.Password
+	if err := d.saveSettings(d.saved); err != nil {
 		return err
 	}
-	if err := d.awaitSafe(ctx); err != nil {
+	if err := d.waitForReplication(ctx); err != nil {
 		return err
 	}
-	var both errgroup.Group
-	both.Go(func() error { return d.writeSamples(ctx) })
-	both.Go(func() error { return d.publishSites(ctx) })
-	if err := both.Wait(); err != nil {
+	var group errgroup.Group
+	group.Go(func() error { return d.uploadSamples(ctx) })
+	group.Go(func() error { return d.publishSites(ctx) })
+	if err := group.Wait(); err != nil {
 		return err
 	}
-	return d.awaitSafe(ctx)
+	return d.waitForReplication(ctx)
 }
 
-func boxOf(i int) string {
+func boxName(i int) string {
 	return [...]string{"hen", "finch", "wren", "dove", "swan", "owl", "heron", "crane", "lark"}[i]
 }
 
-func houseOf(i int) string {
+func houseName(i int) string {
 	return [...]string{"Mill Lane", "Oak Street", "Elm Road", "Ash Hill", "Lake View", "Old Barn", "High Street", "Church Row", "Farm Close"}[i]
 }
 
-func keeperOf(i int) string {
+func keeperLogin(i int) string {
 	return [...]string{"anna", "bela", "cleo", "dora", "emil", "fay", "gus", "hana", "ivo"}[i]
 }
 
-// awaitSafe waits until every house in reach has what it should have. A circle of
+// waitForReplication waits until every house in reach has what it should have. A circle of
 // one house, or two, is complete when those have everything.
-func (d *demo) awaitSafe(ctx context.Context) error {
+func (d *demoCircle) waitForReplication(ctx context.Context) error {
 	var last status.Report
 	for {
 		r, err := d.boxes[0].Status(ctx)
 		if err == nil {
 			last = r
 		}
-		if err == nil && len(r.Houses) == d.Boxes && len(r.Spaces) > d.Boxes &&
-			!slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return !s.Complete() }) {
+		if err == nil && len(r.Houses) == d.NumBoxes && len(r.Spaces) > d.NumBoxes &&
+			!slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return !s.IsComplete() }) {
 			return nil
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("demo: the copies are not complete: %w\n%s", errors.Join(ctx.Err(), err), boxproc.Tell(last))
+			return fmt.Errorf("demo: the copies are not complete: %w\n%s", errors.Join(ctx.Err(), err), boxproc.FormatStatus(last))
 		}
 	}
 }
 
-// writeSamples puts the sample files through WebDAV, as a file manager does, and shows some in an album.
-func (d *demo) writeSamples(ctx context.Context) error {
-	uploads := photos(time.Now())
-	for _, s := range slices.Concat(uploads, samples()) {
-		if err := d.dav(ctx, 0, s.method, s.path, s.body, nil); err != nil {
+// uploadSamples puts the sample files through WebDAV, as a file manager does, and shows some in an album.
+func (d *demoCircle) uploadSamples(ctx context.Context) error {
+	uploads := samplePhotoRequests(time.Now())
+	for _, s := range slices.Concat(uploads, sampleFileRequests()) {
+		if err := d.sendWebDAV(ctx, 0, s.method, s.path, s.body, nil); err != nil {
 			return err
 		}
 	}
-	return d.showAlbum(ctx, uploads)
+	return d.shareAlbum(ctx, uploads)
 }
 
-// dav sends a request of the person to a box.
-func (d *demo) dav(ctx context.Context, box int, method, path, body string, into io.Writer) error {
-	req, err := http.NewRequestWithContext(ctx, method, d.boxes[box].URL()+"/dav/"+person+path, reader(body))
+// sendWebDAV sends a request of the person to a box.
+func (d *demoCircle) sendWebDAV(ctx context.Context, box int, method, path, body string, into io.Writer) error {
+	req, err := http.NewRequestWithContext(ctx, method, d.boxes[box].URL()+"/dav/"+userLogin+path, newBodyReader(body))
 	if err != nil {
 		return fmt.Errorf("demo: %w", err)
 	}
-	req.SetBasicAuth(person, password)
+	req.SetBasicAuth(userLogin, demoPassword)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return fmt.Errorf("demo: %w", err)
@@ -277,29 +277,29 @@ func (d *demo) dav(ctx context.Context, box int, method, path, body string, into
 	return err
 }
 
-// readEverywhere reads a sample at every box.
-func (d *demo) readEverywhere(ctx context.Context) error {
-	want := samples()[0]
+// verifyAllBoxes reads a sample at every box.
+func (d *demoCircle) verifyAllBoxes(ctx context.Context) error {
+	want := sampleFileRequests()[0]
 	for i := range d.boxes {
-		var got buffer
-		if err := d.dav(ctx, i, http.MethodGet, want.path, "", &got); err != nil {
+		var got bodyBuffer
+		if err := d.sendWebDAV(ctx, i, http.MethodGet, want.path, "", &got); err != nil {
 			return err
 		}
 		if got.String() != want.body {
-			return fmt.Errorf("demo: %s reads otherwise at %s", want.path, houseOf(i))
+			return fmt.Errorf("demo: %s reads otherwise at %s", want.path, houseName(i))
 		}
-		if err := d.readSites(ctx, i); err != nil {
+		if err := d.verifySites(ctx, i); err != nil {
 			return err
 		}
-		fmt.Fprintf(d.Out, "read back at %s, with %d sites: %s\n", houseOf(i), len(d.sites), d.boxes[i].URL())
+		fmt.Fprintf(d.Out, "read back at %s, with %d sites: %s\n", houseName(i), len(d.sites), d.boxes[i].URL())
 	}
 	return nil
 }
 
-// link is where people find a box: with LAN an address that a phone can reach.
-func (d *demo) link(box int) string {
-	_, port, err := net.SplitHostPort(d.boxes[box].HTTP)
-	if addrs, bad := net.InterfaceAddrs(); d.LAN && err == nil && bad == nil {
+// boxURL is where people find a box: with LAN an address that a phone can reach.
+func (d *demoCircle) boxURL(box int) string {
+	_, port, err := net.SplitHostPort(d.boxes[box].HTTPAddr)
+	if addrs, addrErr := net.InterfaceAddrs(); d.ServeOnLAN && err == nil && addrErr == nil {
 		for _, a := range addrs {
 			if ip, ok := a.(*net.IPNet); ok && ip.IP.IsPrivate() && ip.IP.To4() != nil {
 				return "http://" + net.JoinHostPort(ip.IP.String(), port) + "/"
@@ -309,16 +309,16 @@ func (d *demo) link(box int) string {
 	return d.boxes[box].URL() + "/"
 }
 
-// tell says where everything is and what to try.
-func (d *demo) tell() {
+// printInstructions says where everything is and what to try.
+func (d *demoCircle) printInstructions() {
 	w := d.Out
-	if code, err := qr.Draw(d.link(0)); err == nil {
+	if code, err := qr.Encode(d.boxURL(0)); err == nil {
 		fmt.Fprintf(w, "\n%s\n", code.Terminal())
 	}
 	for i, b := range d.boxes {
-		fmt.Fprintf(w, "%-12s %s   (%s, process %d, %s)\n", houseOf(i), d.link(i), boxOf(i), b.PID(), b.Dir)
+		fmt.Fprintf(w, "%-12s %s   (%s, process %d, %s)\n", houseName(i), d.boxURL(i), boxName(i), b.PID(), b.StateDir)
 	}
-	d.tellSites()
+	d.printSiteURLs()
 	last := len(d.boxes) - 1
 	if len(d.boxes) == 2 {
 		fmt.Fprintln(w, "\nIn the first ten minutes of two houses, a write may be answered when one has it, and follows to the other.")
@@ -336,5 +336,5 @@ To try:
   A fire at %s:      kill -9 %d, then go on at another house.
 
 Ctrl-C ends all.
-`, person, password, keeperOf(0), d.boxes[last].URL(), person, d.kept.Device, d.Program, d.boxes[0].Dir, houseOf(last), d.boxes[last].PID())
+`, userLogin, demoPassword, keeperLogin(0), d.boxes[last].URL(), userLogin, d.saved.AppPassword, d.Program, d.boxes[0].StateDir, houseName(last), d.boxes[last].PID())
 }

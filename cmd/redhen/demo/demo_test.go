@@ -6,30 +6,30 @@ import (
 	"testing"
 )
 
-func TestPlanStaysTheSame(t *testing.T) {
-	d := &demo{Config: Config{Dir: t.TempDir(), Boxes: 3, Out: io.Discard}}
-	first, err := d.plan()
+func TestSavedSettings_SurviveRestart(t *testing.T) {
+	d := &demoCircle{Config: Config{Dir: t.TempDir(), NumBoxes: 3, Out: io.Discard}}
+	first, err := d.loadOrCreateSettings()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(first.HTTP) != 3 || len(first.P2P) != 3 {
+	if len(first.HTTPAddrs) != 3 || len(first.P2PPorts) != 3 {
 		t.Fatalf("plan of three boxes: %+v", first)
 	}
-	again, err := d.plan()
-	if err != nil || !slices.Equal(again.HTTP, first.HTTP) || !slices.Equal(again.P2P, first.P2P) {
+	again, err := d.loadOrCreateSettings()
+	if err != nil || !slices.Equal(again.HTTPAddrs, first.HTTPAddrs) || !slices.Equal(again.P2PPorts, first.P2PPorts) {
 		t.Errorf("plan is %+v, then %+v, %v", first, again, err)
 	}
-	d.Boxes = 4
-	if _, err := d.plan(); err == nil {
+	d.NumBoxes = 4
+	if _, err := d.loadOrCreateSettings(); err == nil {
 		t.Error("a plan of three boxes serves four")
 	}
 }
 
-func TestNamesAreDifferent(t *testing.T) {
+func TestDemoNames_AreUnique(t *testing.T) {
 	seen := map[string]bool{}
 	for i := range 9 {
-		for _, name := range []string{boxOf(i), houseOf(i), keeperOf(i)} {
-			if name == "" || seen[name] || name == person {
+		for _, name := range []string{boxName(i), houseName(i), keeperLogin(i)} {
+			if name == "" || seen[name] || name == userLogin {
 				t.Errorf("house %d: the name %q comes twice", i, name)
 			}
 			seen[name] = true

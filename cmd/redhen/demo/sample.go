@@ -12,51 +12,51 @@ import (
 	"redhen/cmd/redhen/demo/poster"
 )
 
-type buffer = bytes.Buffer
+type bodyBuffer = bytes.Buffer
 
-func reader(s string) io.Reader { return strings.NewReader(s) }
+func newBodyReader(s string) io.Reader { return strings.NewReader(s) }
 
-// sample is a request that makes one of the sample files.
-type sample struct{ method, path, body string }
+// davRequest is a request that makes one of the sample files.
+type davRequest struct{ method, path, body string }
 
-func samples() []sample {
-	return []sample{
+func sampleFileRequests() []davRequest {
+	return []davRequest{
 		{http.MethodPut, "/Read me first.txt", "This file is kept in several houses.\n\nChange it in one of them, and look in another.\n"},
 		{"MKCOL", "/Recipes", ""},
 		{http.MethodPut, "/Recipes/Pancakes.txt", "3 eggs, 250 g flour, 1/2 l milk, a pinch of salt.\n"},
 		{http.MethodPut, "/Recipes/Shopping.txt", "eggs\nflour\nmilk\n"},
 		{"MKCOL", "/Drawings", ""},
-		{http.MethodPut, "/Drawings/Hen.svg", hen},
+		{http.MethodPut, "/Drawings/Hen.svg", henDrawingSVG},
 	}
 }
 
-// photos returns the requests that put the album into Photos/YEAR/MONTH, as a phone does.
-func photos(today time.Time) []sample {
-	album := poster.Album(today)
+// samplePhotoRequests returns the requests that put the album into Photos/YEAR/MONTH, as a phone does.
+func samplePhotoRequests(today time.Time) []davRequest {
+	album := poster.SampleAlbum(today)
 	files := make([]string, len(album))
-	var painters sync.WaitGroup
+	var renderers sync.WaitGroup
 	for i, p := range album {
-		painters.Go(func() { files[i] = string(p.JPEG()) })
+		renderers.Go(func() { files[i] = string(p.JPEG()) })
 	}
-	painters.Wait()
-	var requests []sample
-	made := map[string]bool{}
+	renderers.Wait()
+	var requests []davRequest
+	created := map[string]bool{}
 	for i, p := range album {
-		month := p.Taken.Format("/Photos/2006/01")
+		month := p.TakenAt.Format("/Photos/2006/01")
 		for _, folder := range []string{"/Photos", path.Dir(month), month} {
-			if !made[folder] {
-				made[folder], requests = true, append(requests, sample{"MKCOL", folder, ""})
+			if !created[folder] {
+				created[folder], requests = true, append(requests, davRequest{"MKCOL", folder, ""})
 			}
 		}
-		requests = append(requests, sample{http.MethodPut, month + "/" + p.Name(), files[i]})
+		requests = append(requests, davRequest{http.MethodPut, month + "/" + p.FileName(), files[i]})
 		if p.Favourite {
-			requests = append(requests, sample{"PROPPATCH", month + "/" + p.Name(), favourite})
+			requests = append(requests, davRequest{"PROPPATCH", month + "/" + p.FileName(), markFavouriteXML})
 		}
 	}
 	return requests
 }
 
-const favourite = `<propertyupdate xmlns="DAV:"><set><prop><favorite xmlns="http://owncloud.org/ns">1</favorite></prop></set></propertyupdate>`
+const markFavouriteXML = `<propertyupdate xmlns="DAV:"><set><prop><favorite xmlns="http://owncloud.org/ns">1</favorite></prop></set></propertyupdate>`
 
-const hen = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 100 100"><path d="M20 60c0-25 20-35 35-30l15-15 5 15c10 5 10 40-15 50H40c-12 0-20-8-20-20z" fill="#b5452c"/><circle cx="68" cy="32" r="3" fill="#fff"/><path d="M76 34l12 4-12 4z" fill="#e8a33d"/></svg>
+const henDrawingSVG = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 100 100"><path d="M20 60c0-25 20-35 35-30l15-15 5 15c10 5 10 40-15 50H40c-12 0-20-8-20-20z" fill="#b5452c"/><circle cx="68" cy="32" r="3" fill="#fff"/><path d="M76 34l12 4-12 4z" fill="#e8a33d"/></svg>
 `

@@ -20,56 +20,56 @@ import (
 	"redhen/appliance/i18n"
 )
 
-const choir = "Choir"
+const choirSiteTitle = "Choir"
 
 // publishSites has the person publish a starter for everybody, and an app for the circle.
-func (d *demo) publishSites(ctx context.Context) error {
-	var both errgroup.Group
-	both.Go(func() error {
-		pages, err := choirPages()
+func (d *demoCircle) publishSites(ctx context.Context) error {
+	var group errgroup.Group
+	group.Go(func() error {
+		pages, err := choirSiteFiles()
 		if err == nil {
-			err = d.publish(ctx, choir, pages)
+			err = d.publishSite(ctx, choirSiteTitle, pages)
 		}
 		if err == nil {
-			_, err = d.boxes[0].ShowSite(ctx, choir, person, "everybody")
+			_, err = d.boxes[0].SetSiteAudience(ctx, choirSiteTitle, userLogin, "everybody")
 		}
 		return err
 	})
-	both.Go(func() error { return d.publishApp(ctx) })
-	return both.Wait()
+	group.Go(func() error { return d.publishApp(ctx) })
+	return group.Wait()
 }
 
-func (d *demo) publishApp(ctx context.Context) error {
-	if d.App == "" {
+func (d *demoCircle) publishApp(ctx context.Context) error {
+	if d.XDCAppPath == "" {
 		const title = "Shopping"
-		list, err := templates.Files("shopping", title, nil)
+		list, err := templates.RenderFiles("shopping", title, nil)
 		if err != nil {
 			return err
 		}
-		return d.publish(ctx, title, list)
+		return d.publishSite(ctx, title, list)
 	}
-	app, err := zip.OpenReader(d.App)
+	app, err := zip.OpenReader(d.XDCAppPath)
 	if err != nil {
-		return fmt.Errorf("demo: the app %s: %w", d.App, err)
+		return fmt.Errorf("demo: the app %s: %w", d.XDCAppPath, err)
 	}
 	defer app.Close()
-	return d.publish(ctx, i18n.Capital(strings.TrimSuffix(filepath.Base(d.App), filepath.Ext(d.App))), app)
+	return d.publishSite(ctx, i18n.Capitalize(strings.TrimSuffix(filepath.Base(d.XDCAppPath), filepath.Ext(d.XDCAppPath))), app)
 }
 
-// publish waits while the boxes are still agreeing on their level.
-func (d *demo) publish(ctx context.Context, title string, files fs.FS) error {
+// publishSite waits while the boxes are still agreeing on their level.
+func (d *demoCircle) publishSite(ctx context.Context, title string, files fs.FS) error {
 	for {
-		_, err := d.boxes[0].PublishFolder(ctx, title, person, files)
-		if refused, ok := errors.AsType[*api.Error](err); !ok || refused.Sentence != space.Explain(space.ErrOldBox).String() {
+		_, err := d.boxes[0].PublishFolder(ctx, title, userLogin, files)
+		if apiErr, ok := errors.AsType[*api.Error](err); !ok || apiErr.Message != space.ExplainError(space.ErrBoxOutdated).String() {
 			return err
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-// choirPages is the starter for a club, with words in the place of its placeholders.
-func choirPages() (fs.FS, error) {
-	club, err := templates.Files("club", "Mill Lane Choir", nil)
+// choirSiteFiles is the starter for a club, with words in the place of its placeholders.
+func choirSiteFiles() (fs.FS, error) {
+	club, err := templates.RenderFiles("club", "Mill Lane Choir", nil)
 	if err != nil {
 		return nil, err
 	}
@@ -89,30 +89,30 @@ func choirPages() (fs.FS, error) {
 	})
 }
 
-// readSites opens every site at a box, as the person.
-func (d *demo) readSites(ctx context.Context, box int) error {
-	robin, err := d.visit(ctx, box, person)
+// verifySites opens every site at a box, as the person.
+func (d *demoCircle) verifySites(ctx context.Context, box int) error {
+	robin, err := d.logIn(ctx, box, userLogin)
 	if err != nil {
 		return err
 	}
 	for _, s := range d.sites {
-		at, _, err := robin.send(ctx, http.MethodGet, s.Path, nil)
+		finalPath, _, err := robin.send(ctx, http.MethodGet, s.Path, nil)
 		if err != nil {
 			return err
 		}
-		if !strings.HasPrefix(at, s.Path) {
-			return fmt.Errorf("demo: %s leads to %s at %s", s.Path, at, houseOf(box))
+		if !strings.HasPrefix(finalPath, s.Path) {
+			return fmt.Errorf("demo: %s leads to %s at %s", s.Path, finalPath, houseName(box))
 		}
 	}
 	return nil
 }
 
-// tellSites says where each site is at each house.
-func (d *demo) tellSites() {
+// printSiteURLs says where each site is at each house.
+func (d *demoCircle) printSiteURLs() {
 	for _, s := range d.sites {
-		fmt.Fprintf(d.Out, "\nThe site %s, for %s:\n", s.Title, map[bool]string{true: "everybody", false: "who is logged in"}[s.For == "everybody"])
+		fmt.Fprintf(d.Out, "\nThe site %s, for %s:\n", s.Title, map[bool]string{true: "everybody", false: "who is logged in"}[s.Audience == "everybody"])
 		for i := range d.boxes {
-			fmt.Fprintf(d.Out, "%-12s %s\n", houseOf(i), strings.TrimSuffix(d.link(i), "/")+s.Path)
+			fmt.Fprintf(d.Out, "%-12s %s\n", houseName(i), strings.TrimSuffix(d.boxURL(i), "/")+s.Path)
 		}
 	}
 }

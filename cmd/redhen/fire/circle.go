@@ -17,74 +17,74 @@ import (
 
 // Patience of the story, for slow machines.
 const (
-	pairPatience = 3 * time.Minute
-	safePatience = 10 * time.Minute
-	lookEvery    = 200 * time.Millisecond
+	pairingTimeout = 3 * time.Minute
+	waitTimeout    = 10 * time.Minute
+	pollInterval   = 200 * time.Millisecond
 )
 
-// redhen runs a command on a box; into gets what it shows, unless nil.
-func (s *story) redhen(ctx context.Context, box *boxproc.Box, input string, into any, args ...string) error {
-	ctx, end := context.WithTimeout(ctx, safePatience)
-	defer end()
-	out, err := boxproc.Command(ctx, s.Program, box.Dir, input+"\n", args...)
-	if err != nil || into == nil {
+// runCLI runs a command on a box; into gets what it shows, unless nil.
+func (s *scenario) runCLI(ctx context.Context, box *boxproc.Box, input string, result any, args ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
+	out, err := boxproc.RunCommand(ctx, s.Program, box.StateDir, input+"\n", args...)
+	if err != nil || result == nil {
 		return err
 	}
-	if err := json.Unmarshal(out, into); err != nil {
+	if err := json.Unmarshal(out, result); err != nil {
 		return fmt.Errorf("redhen %s: %w", args[0], err)
 	}
 	return nil
 }
 
-// pair brings the fresh box in, as two people at two keyboards do.
-func (s *story) pair(ctx context.Context, inviter, fresh *boxproc.Box, as house) error {
-	ctx, end := context.WithTimeout(ctx, pairPatience)
-	defer end()
+// pairBox brings the fresh box in, as two people at two keyboards do.
+func (s *scenario) pairBox(ctx context.Context, inviter, joiner *boxproc.Box, names houseNames) error {
+	ctx, cancel := context.WithTimeout(ctx, pairingTimeout)
+	defer cancel()
 	var t api.Ticket
-	if err := s.redhen(ctx, inviter, "", &t, "invite", "box"); err != nil {
+	if err := s.runCLI(ctx, inviter, "", &t, "invite", "box"); err != nil {
 		return err
 	}
 	joined := make(chan error, 1)
 	var steps []byte
 	go func() { // ends with the command
 		var err error
-		steps, err = boxproc.Command(ctx, s.Program, fresh.Dir, password+"\n",
-			"join", t.Text, "--house", as.house, "--box", as.box, "--keeper", as.keeper)
+		steps, err = boxproc.RunCommand(ctx, s.Program, joiner.StateDir, password+"\n",
+			"join", t.Text, "--house", names.houseName, "--box", names.boxName, "--keeper", names.keeperLogin)
 		joined <- err
 	}()
-	words, err := s.approve(ctx, inviter, as.box)
+	words, err := s.approveJoin(ctx, inviter, names.boxName)
 	if err != nil {
-		end()
+		cancel()
 		return errors.Join(err, <-joined)
 	}
 	if err := <-joined; err != nil {
 		return err
 	}
-	return sameWords(steps, words)
+	return checkVerificationWords(steps, words)
 }
 
-// approve waits until the box asks, and lets it in.
-func (s *story) approve(ctx context.Context, inviter *boxproc.Box, name string) ([]api.Word, error) {
+// approveJoin waits until the box asks, and lets it in.
+func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name string) ([]api.VerificationWord, error) {
 	for {
-		var inv api.Invites
-		if err := s.redhen(ctx, inviter, "", &inv, "invite", "--pending"); err != nil {
+		var inv api.InviteList
+		if err := s.runCLI(ctx, inviter, "", &inv, "invite", "--pending"); err != nil {
 			return nil, err
 		}
-		for _, w := range inv.Waiting {
+		for _, w := range inv.PendingBoxes {
 			if w.Box == name {
-				return w.Words, s.redhen(ctx, inviter, "", nil, "invite", "--approve", name)
+				return w.VerificationWords, s.runCLI(ctx, inviter, "", nil, "invite", "--approve", name)
 			}
 		}
-		if err := pause(ctx, lookEvery); err != nil {
-			return nil, fmt.Errorf("%s did not ask to join within %v: %w", name, pairPatience, err)
+		if err := pause(ctx, pollInterval); err != nil {
+			return nil, fmt.Errorf("%s did not ask to join within %v: %w", name, pairingTimeout, err)
 		}
 	}
 }
 
-// sameWords checks that the joining side showed the same words.
-func sameWords(steps []byte, words []api.Word) error {
+// checkVerificationWords checks that the joining side showed the same words.
+func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 	for lines := json.NewDecoder(bytes.NewReader(steps)); ; {
-		var step api.Step
+		var step api.JoinProgress
 		err := lines.Decode(&step)
 		if errors.Is(err, io.EOF) {
 			return errors.New("the joining box showed no words")
@@ -93,50 +93,50 @@ func sameWords(steps []byte, words []api.Word) error {
 			return fmt.Errorf("read what join showed: %w", err)
 		}
 		if step.Stage == api.StageWaiting {
-			if !slices.Equal(step.Words, words) || len(words) != 4 {
-				return fmt.Errorf("the boxes showed different words: %v and %v", step.Words, words)
+			if !slices.Equal(step.VerificationWords, words) || len(words) != 4 {
+				return fmt.Errorf("the boxes showed different words: %v and %v", step.VerificationWords, words)
 			}
 			return nil
 		}
 	}
 }
 
-// awaitSafe waits until everything is complete in these houses, and each of them has its say:
+// waitUntilSafe waits until everything is complete in these houses, and each of them has its say:
 // from then on any may burn.
-func (s *story) awaitSafe(ctx context.Context, box *boxproc.Box, houses ...string) error {
-	return s.await(ctx, box, func(r status.Report) bool { return r.Settled() && everywhere(r, houses) })
+func (s *scenario) waitUntilSafe(ctx context.Context, box *boxproc.Box, houses ...string) error {
+	return s.waitForStatus(ctx, box, func(r status.Report) bool { return r.IsFullyReplicated() && isFullyReplicated(r, houses) })
 }
 
-// awaitCopies waits until everything is complete in these houses, as far as writes
+// waitForCopies waits until everything is complete in these houses, as far as writes
 // that are under way this moment let it.
-func (s *story) awaitCopies(ctx context.Context, box *boxproc.Box, houses ...string) error {
-	return s.await(ctx, box, func(r status.Report) bool { return everywhere(r, houses) })
+func (s *scenario) waitForCopies(ctx context.Context, box *boxproc.Box, houses ...string) error {
+	return s.waitForStatus(ctx, box, func(r status.Report) bool { return isFullyReplicated(r, houses) })
 }
 
-func (s *story) await(ctx context.Context, box *boxproc.Box, enough func(status.Report) bool) error {
-	ctx, end := context.WithTimeout(ctx, safePatience)
-	defer end()
+func (s *scenario) waitForStatus(ctx context.Context, box *boxproc.Box, cond func(status.Report) bool) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
 	var last status.Report
 	for {
-		var now status.Report // fresh: decoding leaves what the JSON omits as it was
-		err := s.redhen(ctx, box, "", &now, "status")
-		if err == nil && enough(now) {
+		var current status.Report // fresh: decoding leaves what the JSON omits as it was
+		err := s.runCLI(ctx, box, "", &current, "status")
+		if err == nil && cond(current) {
 			return nil
 		}
 		if err == nil {
-			last = now
+			last = current
 		}
-		if pause(ctx, lookEvery) != nil {
-			return fmt.Errorf("not as it should be within %v at %s: %w\n%s", safePatience, box.Dir, errors.Join(ctx.Err(), err), boxproc.Tell(last))
+		if pause(ctx, pollInterval) != nil {
+			return fmt.Errorf("not as it should be within %v at %s: %w\n%s", waitTimeout, box.StateDir, errors.Join(ctx.Err(), err), boxproc.FormatStatus(last))
 		}
 	}
 }
 
-// everywhere reports whether the circle is these houses, each has every space, and
+// isFullyReplicated reports whether the circle is these houses, each has every space, and
 // no write is kept in one house only.
-func everywhere(r status.Report, houses []string) bool {
+func isFullyReplicated(r status.Report, houses []string) bool {
 	for _, sp := range r.Spaces {
-		if sp.Waiting > 0 {
+		if sp.UnreplicatedWrites > 0 {
 			return false
 		}
 		for _, h := range houses {

@@ -2,70 +2,70 @@ package fire
 
 import "sync"
 
-// ledger remembers what every write was answered.
-type ledger struct {
-	mu      sync.Mutex // guards what follows
-	entries map[string]entry
-	order   []string // paths that must be there
+// writeLedger remembers what every write was answered.
+type writeLedger struct {
+	mu           sync.Mutex // guards what follows
+	entries      map[string]ledgerEntry
+	durablePaths []string // paths that must be there
 }
 
-type entry struct {
-	sum  sum
-	kept int // houses, as the box said
+type ledgerEntry struct {
+	hash   fileHash
+	copies int // houses, as the box said
 }
 
-func newLedger() *ledger { return &ledger{entries: map[string]entry{}} }
+func newWriteLedger() *writeLedger { return &writeLedger{entries: map[string]ledgerEntry{}} }
 
-// answer notes that a write of a file was answered. A file is written once, or
+// recordAck notes that a write of a file was answered. A file is written once, or
 // again with the same bytes: the best answer counts.
-func (l *ledger) answer(path string, content sum, kept int) {
+func (l *writeLedger) recordAck(path string, hash fileHash, copies int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	before := l.entries[path]
-	if before.kept < 2 && kept >= 2 {
-		l.order = append(l.order, path)
+	if before.copies < 2 && copies >= 2 {
+		l.durablePaths = append(l.durablePaths, path)
 	}
-	l.entries[path] = entry{content, max(kept, before.kept)}
+	l.entries[path] = ledgerEntry{hash, max(copies, before.copies)}
 }
 
-// expect has a file be verified, whatever was answered.
-func (l *ledger) expect(path string, content sum) { l.answer(path, content, 2) }
+// requireFile has a file be verified, whatever was answered.
+func (l *writeLedger) requireFile(path string, hash fileHash) { l.recordAck(path, hash, 2) }
 
-// safe returns the files that must be there: those answered as kept in two houses or more.
-func (l *ledger) safe() map[string]sum {
+// durableFiles returns the files that must be there: those answered as kept in two houses or more.
+func (l *writeLedger) durableFiles() map[string]fileHash {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m := map[string]sum{}
-	for _, p := range l.order {
-		m[p] = l.entries[p].sum
+	m := map[string]fileHash{}
+	for _, p := range l.durablePaths {
+		m[p] = l.entries[p].hash
 	}
 	return m
 }
 
-// all returns every file that was written.
-func (l *ledger) all() map[string]sum {
+// allFiles returns every file that was written.
+func (l *writeLedger) allFiles() map[string]fileHash {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m := map[string]sum{}
+	m := map[string]fileHash{}
 	for p, e := range l.entries {
-		m[p] = e.sum
+		m[p] = e.hash
 	}
 	return m
 }
 
-// pick returns one of the files that must be there, false while there are none.
-func (l *ledger) pick(draw func(n int) int) (path string, content sum, ok bool) {
+// pickDurableFile returns one of the files that must be there, false while there are none.
+func (l *writeLedger) pickDurableFile(randN func(n int) int) (path string, hash fileHash, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.order) == 0 {
-		return "", sum{}, false
+	if len(l.durablePaths) == 0 {
+		return "", fileHash{}, false
 	}
-	path = l.order[draw(len(l.order))]
-	return path, l.entries[path].sum, true
+	path = l.durablePaths[randN(len(l.durablePaths))]
+	return path, l.entries[path].hash, true
 }
 
-func (l *ledger) counts() (safe, one int) {
+func (l *writeLedger) counts() (durable, singleCopy int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.order), len(l.entries) - len(l.order)
+	return len(l.durablePaths), len(l.entries) - len(l.durablePaths)
 }

@@ -15,36 +15,36 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// load is a client that goes on until it is stopped.
-type load struct {
-	end   context.CancelFunc
-	ended chan struct{}
+// workload is a client that goes on until it is stopped.
+type workload struct {
+	cancel context.CancelFunc
+	done   chan struct{}
 
-	mu      sync.Mutex // guards what follows
-	n       int
-	retried int
-	slowest time.Duration
-	err     error // the first that one retry did not help against
+	mu         sync.Mutex // guards what follows
+	opCount    int
+	retryCount int
+	maxLatency time.Duration
+	firstErr   error // the first that one retry did not help against
 }
 
-// every runs step again and again; each may fail once and is tried again.
-func every(ctx context.Context, gap time.Duration, step func(ctx context.Context, i int) error) *load {
-	ctx, end := context.WithCancel(ctx)
-	l := &load{end: end, ended: make(chan struct{})}
+// startWorkload runs step again and again; each may fail once and is tried again.
+func startWorkload(ctx context.Context, interval time.Duration, step func(ctx context.Context, i int) error) *workload {
+	ctx, cancel := context.WithCancel(ctx)
+	l := &workload{cancel: cancel, done: make(chan struct{})}
 	go func() { // ends with ctx
-		defer close(l.ended)
-		for i := 0; pause(ctx, gap) == nil; i++ {
-			l.once(ctx, i, step)
+		defer close(l.done)
+		for i := 0; pause(ctx, interval) == nil; i++ {
+			l.runStep(ctx, i, step)
 		}
 	}()
 	return l
 }
 
-func (l *load) once(ctx context.Context, i int, step func(context.Context, int) error) {
+func (l *workload) runStep(ctx context.Context, i int, step func(context.Context, int) error) {
 	start := time.Now()
 	err := step(ctx, i)
-	again := err != nil && ctx.Err() == nil
-	if again {
+	retry := err != nil && ctx.Err() == nil
+	if retry {
 		err = step(ctx, i)
 	}
 	if ctx.Err() != nil {
@@ -52,126 +52,126 @@ func (l *load) once(ctx context.Context, i int, step func(context.Context, int) 
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.n++
-	l.slowest = max(l.slowest, time.Since(start))
-	if again {
-		l.retried++
+	l.opCount++
+	l.maxLatency = max(l.maxLatency, time.Since(start))
+	if retry {
+		l.retryCount++
 	}
-	if err != nil && l.err == nil {
-		l.err = err
+	if err != nil && l.firstErr == nil {
+		l.firstErr = err
 	}
 }
 
 // stop ends the load. It may be called twice.
-func (l *load) stop() {
-	l.end()
-	<-l.ended
+func (l *workload) stop() {
+	l.cancel()
+	<-l.done
 }
 
 // report prints the figures under a name, and returns the error.
-func (l *load) figures(s *story, name, unit string) error {
+func (l *workload) stopAndPrintStats(s *scenario, name, unit string) error {
 	l.stop()
-	s.count(name, l.n, unit)
-	s.count(name+"_retried", l.retried, unit)
-	s.seconds(name+"_slowest", l.slowest)
-	return l.err
+	s.printCount(name, l.opCount, unit)
+	s.printCount(name+"_retried", l.retryCount, unit)
+	s.printSeconds(name+"_slowest", l.maxLatency)
+	return l.firstErr
 }
 
-// reader reads files that must be there.
-type reader struct{ *load }
+// readWorkload reads files that must be there.
+type readWorkload struct{ *workload }
 
-func startReader(ctx context.Context, box *boxproc.Box, from *ledger, seed uint64) reader {
-	client, rng := newDAV(box), rand.New(rand.NewPCG(seed, 2))
-	return reader{every(ctx, 10*time.Millisecond, func(ctx context.Context, _ int) error {
-		path, want, ok := from.pick(rng.IntN)
+func startReadWorkload(ctx context.Context, box *boxproc.Box, ledger *writeLedger, seed uint64) readWorkload {
+	client, rng := newDAVClient(box), rand.New(rand.NewPCG(seed, 2))
+	return readWorkload{startWorkload(ctx, 10*time.Millisecond, func(ctx context.Context, _ int) error {
+		path, want, ok := ledger.pickDurableFile(rng.IntN)
 		if !ok {
 			return nil
 		}
-		return check(ctx, client, path, want)
+		return verifyFile(ctx, client, path, want)
 	})}
 }
 
-func (r reader) report(s *story, name string) error {
-	if err := r.figures(s, name, "reads"); err != nil {
+func (r readWorkload) report(s *scenario, name string) error {
+	if err := r.stopAndPrintStats(s, name, "reads"); err != nil {
 		return fmt.Errorf("a read failed twice: %w", err)
 	}
 	return nil
 }
 
-// writer writes small files.
-type writer struct{ *load }
+// writeWorkload writes small files.
+type writeWorkload struct{ *workload }
 
-func startWriter(ctx context.Context, box *boxproc.Box, into *ledger) writer {
-	client := newDAV(box)
-	return writer{every(ctx, 50*time.Millisecond, func(ctx context.Context, i int) error {
-		return write(ctx, client, into, fmt.Sprintf("note %05d.txt", i), nil)
+func startWriteWorkload(ctx context.Context, box *boxproc.Box, ledger *writeLedger) writeWorkload {
+	client := newDAVClient(box)
+	return writeWorkload{startWorkload(ctx, 50*time.Millisecond, func(ctx context.Context, i int) error {
+		return writeSmallFile(ctx, client, ledger, fmt.Sprintf("note %05d.txt", i), nil)
 	})}
 }
 
-func (w writer) report(s *story) error {
-	if err := w.figures(s, "fire_writes_during_replacement", "writes"); err != nil {
+func (w writeWorkload) report(s *scenario) error {
+	if err := w.stopAndPrintStats(s, "fire_writes_during_replacement", "writes"); err != nil {
 		return fmt.Errorf("a write failed twice: %w", err)
 	}
 	return nil
 }
 
-// write writes a small file and notes the answer; kept gets it, unless nil.
-func write(ctx context.Context, client *dav, into *ledger, path string, kept *int) error {
+// writeSmallFile writes a small file and notes the answer; kept gets it, unless nil.
+func writeSmallFile(ctx context.Context, client *davClient, ledger *writeLedger, path string, copies *int) error {
 	body := "this is " + path
 	n, err := client.put(ctx, path, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
-	into.answer(path, sha256.Sum256([]byte(body)), n)
-	if kept != nil {
-		*kept = n
+	ledger.recordAck(path, sha256.Sum256([]byte(body)), n)
+	if copies != nil {
+		*copies = n
 	}
 	return nil
 }
 
-// firstWrite writes until a write is answered, and until one is kept in two houses.
-func firstWrite(ctx context.Context, client *dav, into *ledger, since time.Time) (answered, safe time.Duration, err error) {
-	ctx, end := context.WithTimeout(ctx, safePatience)
-	defer end()
-	for i := 0; safe == 0; i++ {
-		var kept int
-		err = write(ctx, client, into, fmt.Sprintf("after the fire %03d.txt", i), &kept)
-		if err == nil && answered == 0 {
-			answered = time.Since(since)
+// timeFirstWrites writes until a write is answered, and until one is kept in two houses.
+func timeFirstWrites(ctx context.Context, client *davClient, ledger *writeLedger, since time.Time) (acked, durable time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
+	for i := 0; durable == 0; i++ {
+		var copies int
+		err = writeSmallFile(ctx, client, ledger, fmt.Sprintf("after the fire %03d.txt", i), &copies)
+		if err == nil && acked == 0 {
+			acked = time.Since(since)
 		}
-		if err == nil && kept >= 2 {
-			safe = time.Since(since)
+		if err == nil && copies >= 2 {
+			durable = time.Since(since)
 		}
-		if gone := pause(ctx, 20*time.Millisecond); gone != nil {
-			return 0, 0, fmt.Errorf("no write after the fire: %w", errors.Join(gone, err))
+		if ctxErr := pause(ctx, 20*time.Millisecond); ctxErr != nil {
+			return 0, 0, fmt.Errorf("no write after the fire: %w", errors.Join(ctxErr, err))
 		}
 	}
-	return answered, safe, nil
+	return acked, durable, nil
 }
 
-func check(ctx context.Context, client *dav, path string, want sum) error {
-	got, err := client.get(ctx, path)
+func verifyFile(ctx context.Context, client *davClient, path string, want fileHash) error {
+	got, err := client.getHash(ctx, path)
 	if err != nil {
 		return err
 	}
 	if got != want {
-		return fmt.Errorf("%s at %s is not what was written: %x, want %x", path, client.base, got, want)
+		return fmt.Errorf("%s at %s is not what was written: %x, want %x", path, client.baseURL, got, want)
 	}
 	return nil
 }
 
-// verify reads all files at a box; each may be tried twice.
-func (s *story) verify(ctx context.Context, box *boxproc.Box, files map[string]sum) error {
-	client := newDAV(box)
+// verifyFiles reads all files at a box; each may be tried twice.
+func (s *scenario) verifyFiles(ctx context.Context, box *boxproc.Box, files map[string]fileHash) error {
+	client := newDAVClient(box)
 	var mu sync.Mutex
 	var lost []error
 	group := errgroup.Group{}
 	group.SetLimit(4)
 	for path, want := range files {
 		group.Go(func() error {
-			err := check(ctx, client, path, want)
+			err := verifyFile(ctx, client, path, want)
 			if err != nil {
-				err = check(ctx, client, path, want)
+				err = verifyFile(ctx, client, path, want)
 			}
 			if err != nil {
 				mu.Lock()
@@ -183,7 +183,7 @@ func (s *story) verify(ctx context.Context, box *boxproc.Box, files map[string]s
 	}
 	group.Wait() // its functions return nothing
 	if len(lost) > 0 {
-		return fmt.Errorf("LOST %d of %d files at %s: %w", len(lost), len(files), client.base, errors.Join(lost[:min(len(lost), 5)]...))
+		return fmt.Errorf("LOST %d of %d files at %s: %w", len(lost), len(files), client.baseURL, errors.Join(lost[:min(len(lost), 5)]...))
 	}
 	return nil
 }

@@ -14,34 +14,34 @@ import (
 	"redhen/cmd/redhen/demo/poster"
 )
 
-// photos is how many the person has put into the house that burns.
-const photos = 12
+// photoCount is how many the person has put into the house that burns.
+const photoCount = 12
 
 func photoName(i int) string { return fmt.Sprintf("holiday-%d.jpg", i) }
 
-// addPhotos puts them at a box.
-func addPhotos(ctx context.Context, box *boxproc.Box) error {
-	for i := range photos {
-		p := poster.Picture{Scene: poster.Scene(i), Seed: uint64(i), Width: 480, Height: 360, Taken: time.Date(2024, 7, 1+i, 12, 0, 0, 0, time.UTC)}
-		if _, err := newDAV(box).put(ctx, photoName(i), bytes.NewReader(p.JPEG())); err != nil {
+// uploadPhotos puts them at a box.
+func uploadPhotos(ctx context.Context, box *boxproc.Box) error {
+	for i := range photoCount {
+		p := poster.Picture{Scene: poster.Scene(i), Seed: uint64(i), Width: 480, Height: 360, TakenAt: time.Date(2024, 7, 1+i, 12, 0, 0, 0, time.UTC)}
+		if _, err := newDAVClient(box).put(ctx, photoName(i), bytes.NewReader(p.JPEG())); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// seesPhotos opens the grid at a box, and the picture of each of those photos in it.
-func seesPhotos(ctx context.Context, box *boxproc.Box, cookie *http.Cookie) error {
-	grid, err := open(ctx, box, cookie, "/photos?q=holiday")
+// checkPhotoGrid opens the grid at a box, and the picture of each of those photos in it.
+func checkPhotoGrid(ctx context.Context, box *boxproc.Box, cookie *http.Cookie) error {
+	grid, err := getPage(ctx, box, cookie, "/photos?q=holiday")
 	if err != nil {
 		return err
 	}
-	prints := regexp.MustCompile(`<img src="(/print/[^"]+)"`).FindAllSubmatch(grid, -1)
-	if len(prints) != photos {
-		return fmt.Errorf("the grid at %s has %d of %d photos", box.URL(), len(prints), photos)
+	thumbnails := regexp.MustCompile(`<img src="(/print/[^"]+)"`).FindAllSubmatch(grid, -1)
+	if len(thumbnails) != photoCount {
+		return fmt.Errorf("the grid at %s has %d of %d photos", box.URL(), len(thumbnails), photoCount)
 	}
-	for _, address := range prints {
-		picture, err := open(ctx, box, cookie, html.UnescapeString(string(address[1])))
+	for _, address := range thumbnails {
+		picture, err := getPage(ctx, box, cookie, html.UnescapeString(string(address[1])))
 		if err == nil {
 			_, err = jpeg.DecodeConfig(bytes.NewReader(picture))
 		}

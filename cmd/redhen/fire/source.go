@@ -9,26 +9,26 @@ import (
 	"path/filepath"
 )
 
-// sum is the hash by which a file is known.
-type sum = [sha256.Size]byte
+// fileHash is the hash by which a file is known.
+type fileHash = [sha256.Size]byte
 
-// source is a folder of files to upload.
-type source struct {
-	dir   string
-	paths []string // below dir, with slashes
-	sums  map[string]sum
-	bytes int64
+// uploadSource is a folder of files to upload.
+type uploadSource struct {
+	dir        string
+	paths      []string // below dir, with slashes
+	hashes     map[string]fileHash
+	totalBytes int64
 }
 
-// makeSource draws small files in some folders, and one large one.
-func makeSource(dir string, cfg Config, rng *rand.Rand) (*source, error) {
-	src := &source{dir: dir, sums: map[string]sum{}}
+// generateSource draws small files in some folders, and one large one.
+func generateSource(dir string, cfg Config, rng *rand.Rand) (*uploadSource, error) {
+	src := &uploadSource{dir: dir, hashes: map[string]fileHash{}}
 	var seed [32]byte
 	for i := range seed {
 		seed[i] = byte(rng.Uint32())
 	}
-	bytes := rand.NewChaCha8(seed)
-	for i := range cfg.Files {
+	content := rand.NewChaCha8(seed)
+	for i := range cfg.SmallFileCount {
 		size := rng.Int64N(64 << 10)
 		switch {
 		case i%50 == 7:
@@ -36,14 +36,14 @@ func makeSource(dir string, cfg Config, rng *rand.Rand) (*source, error) {
 		case i%25 == 3:
 			size = rng.Int64N(3 << 20)
 		}
-		if err := src.add(fmt.Sprintf("Album %02d/photo %04d.jpg", i%20, i), size, bytes); err != nil {
+		if err := src.addFile(fmt.Sprintf("Album %02d/photo %04d.jpg", i%20, i), size, content); err != nil {
 			return nil, err
 		}
 	}
-	return src, src.add("Films/holiday.mkv", cfg.Big, bytes)
+	return src, src.addFile("Films/holiday.mkv", cfg.LargeFileSize, content)
 }
 
-func (s *source) add(path string, size int64, from io.Reader) error {
+func (s *uploadSource) addFile(path string, size int64, from io.Reader) error {
 	full := filepath.Join(s.dir, filepath.FromSlash(path))
 	if err := os.MkdirAll(filepath.Dir(full), 0o755); err != nil {
 		return fmt.Errorf("make files: %w", err)
@@ -58,7 +58,7 @@ func (s *source) add(path string, size int64, from io.Reader) error {
 		return fmt.Errorf("make files: %w", err)
 	}
 	s.paths = append(s.paths, path)
-	s.sums[path] = sum(h.Sum(nil))
-	s.bytes += size
+	s.hashes[path] = fileHash(h.Sum(nil))
+	s.totalBytes += size
 	return f.Close()
 }

@@ -21,23 +21,23 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// upload is rclone copying the source to a box, through a proxy that notes what
+// rcloneUpload is rclone copying the source to a box, through a proxy that notes what
 // every write was answered.
-type upload struct {
-	s     *story
-	proxy *http.Server
-	cmd   *exec.Cmd
-	said  bytes.Buffer  // read only once ended is closed
-	ended chan struct{} // closed when rclone is gone
-	err   error         // how it ended; read only once ended is closed
+type rcloneUpload struct {
+	scenario *scenario
+	proxy    *http.Server
+	cmd      *exec.Cmd
+	stderr   bytes.Buffer  // read only once ended is closed
+	done     chan struct{} // closed when rclone is gone
+	exitErr  error         // how it ended; read only once ended is closed
 
-	bytes atomic.Int64 // of bodies that went through
-	files atomic.Int64 // answered
+	bytesSent  atomic.Int64 // of bodies that went through
+	filesAcked atomic.Int64 // answered
 }
 
 // startUpload has rclone copy what is not there yet.
-func (s *story) startUpload(ctx context.Context, box *boxproc.Box) (*upload, error) {
-	u := &upload{s: s, ended: make(chan struct{})}
+func (s *scenario) startUpload(ctx context.Context, box *boxproc.Box) (*rcloneUpload, error) {
+	u := &rcloneUpload{scenario: s, done: make(chan struct{})}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, fmt.Errorf("upload: %w", err)
@@ -46,86 +46,86 @@ func (s *story) startUpload(ctx context.Context, box *boxproc.Box) (*upload, err
 	if err != nil {
 		return nil, fmt.Errorf("upload: %w", err)
 	}
-	u.proxy = &http.Server{Handler: u.counting(target), ReadHeaderTimeout: time.Minute}
+	u.proxy = &http.Server{Handler: u.newRecordingProxy(target), ReadHeaderTimeout: time.Minute}
 	go u.proxy.Serve(l) // ends with stop
-	if err := u.start(ctx, "http://"+l.Addr().String()+"/dav/"+person); err != nil {
+	if err := u.startRclone(ctx, "http://"+l.Addr().String()+"/dav/"+testUser); err != nil {
 		u.proxy.Close()
 		return nil, err
 	}
 	return u, nil
 }
 
-func (u *upload) start(ctx context.Context, to string) error {
-	hidden, err := exec.CommandContext(ctx, "rclone", "obscure", password).Output()
+func (u *rcloneUpload) startRclone(ctx context.Context, davURL string) error {
+	obscured, err := exec.CommandContext(ctx, "rclone", "obscure", password).Output()
 	if err != nil {
 		return fmt.Errorf("the fire needs rclone: %w", err)
 	}
-	u.cmd = exec.Command("rclone", "copy", u.s.source.dir, "box:", "--transfers", "4", "--checkers", "4",
+	u.cmd = exec.Command("rclone", "copy", u.scenario.source.dir, "box:", "--transfers", "4", "--checkers", "4",
 		"--retries", "3", "--low-level-retries", "3", "--size-only", "--stats", "0")
 	u.cmd.Env = append(os.Environ(), "RCLONE_CONFIG="+os.DevNull, "RCLONE_CONFIG_BOX_TYPE=webdav", "RCLONE_CONFIG_BOX_VENDOR=other",
-		"RCLONE_CONFIG_BOX_URL="+to, "RCLONE_CONFIG_BOX_USER="+person, "RCLONE_CONFIG_BOX_PASS="+strings.TrimSpace(string(hidden)))
-	u.cmd.Stderr = &u.said
+		"RCLONE_CONFIG_BOX_URL="+davURL, "RCLONE_CONFIG_BOX_USER="+testUser, "RCLONE_CONFIG_BOX_PASS="+strings.TrimSpace(string(obscured)))
+	u.cmd.Stderr = &u.stderr
 	if err := u.cmd.Start(); err != nil {
 		return fmt.Errorf("the fire needs rclone: %w", err)
 	}
 	go func() { // ends with rclone
-		u.err = u.cmd.Wait()
-		close(u.ended)
+		u.exitErr = u.cmd.Wait()
+		close(u.done)
 	}()
 	return nil
 }
 
-// counting is a proxy to the box that counts and notes.
-func (u *upload) counting(target *url.URL) http.Handler {
+// newRecordingProxy is a proxy to the box that counts and notes.
+func (u *rcloneUpload) newRecordingProxy(target *url.URL) http.Handler {
 	p := httputil.NewSingleHostReverseProxy(target)
 	p.ErrorLog = log.New(io.Discard, "", 0)
 	p.ModifyResponse = func(r *http.Response) error {
 		if r.Request.Method != http.MethodPut || r.StatusCode >= 300 {
 			return nil
 		}
-		path := strings.TrimPrefix(r.Request.URL.Path, "/dav/"+person+"/")
-		content, ours := u.s.source.sums[path]
-		kept, err := strconv.Atoi(r.Header.Get("Redhen-Kept"))
-		if !ours || err != nil {
+		path := strings.TrimPrefix(r.Request.URL.Path, "/dav/"+testUser+"/")
+		hash, known := u.scenario.source.hashes[path]
+		copies, err := strconv.Atoi(r.Header.Get("Redhen-Kept"))
+		if !known || err != nil {
 			return fmt.Errorf("write of %q answered Redhen-Kept %q", path, r.Header.Get("Redhen-Kept"))
 		}
-		u.s.ledger.answer(path, content, kept)
-		u.files.Add(1)
+		u.scenario.ledger.recordAck(path, hash, copies)
+		u.filesAcked.Add(1)
 		return nil
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Body = &counted{r.Body, &u.bytes}
+		r.Body = &countingReader{r.Body, &u.bytesSent}
 		p.ServeHTTP(w, r)
 	})
 }
 
-type counted struct {
+type countingReader struct {
 	io.ReadCloser
-	n *atomic.Int64
+	total *atomic.Int64
 }
 
-func (c *counted) Read(b []byte) (int, error) {
+func (c *countingReader) Read(b []byte) (int, error) {
 	n, err := c.ReadCloser.Read(b)
-	c.n.Add(int64(n))
+	c.total.Add(int64(n))
 	return n, err
 }
 
 // progress is between 0 and 1; files and bytes count the same.
-func (u *upload) progress() float64 {
-	src := u.s.source
-	return float64(u.files.Load())/float64(len(src.paths))/2 + float64(u.bytes.Load())/float64(src.bytes)/2
+func (u *rcloneUpload) progress() float64 {
+	src := u.scenario.source
+	return float64(u.filesAcked.Load())/float64(len(src.paths))/2 + float64(u.bytesSent.Load())/float64(src.totalBytes)/2
 }
 
-// await waits for the moment of the upload.
-func (u *upload) await(ctx context.Context, moment float64) error {
-	ctx, end := context.WithTimeout(ctx, safePatience)
-	defer end()
-	for u.progress() < moment {
+// waitForProgress waits for the moment of the upload.
+func (u *rcloneUpload) waitForProgress(ctx context.Context, fraction float64) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
+	for u.progress() < fraction {
 		select {
-		case <-u.ended:
-			return u.result() // without an error, it was faster than we looked
+		case <-u.done:
+			return u.exitError() // without an error, it was faster than we looked
 		case <-ctx.Done():
-			return fmt.Errorf("the upload is at %.2f, not yet at %.2f: %w", u.progress(), moment, ctx.Err())
+			return fmt.Errorf("the upload is at %.2f, not yet at %.2f: %w", u.progress(), fraction, ctx.Err())
 		case <-time.After(time.Millisecond):
 		}
 	}
@@ -133,30 +133,30 @@ func (u *upload) await(ctx context.Context, moment float64) error {
 }
 
 // wait waits until everything is uploaded.
-func (u *upload) wait(ctx context.Context) error {
-	ctx, end := context.WithTimeout(ctx, safePatience)
-	defer end()
+func (u *rcloneUpload) wait(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
 	select {
-	case <-u.ended:
-		return u.result()
+	case <-u.done:
+		return u.exitError()
 	case <-ctx.Done():
-		return fmt.Errorf("the upload did not end: %d files were answered: %w", u.files.Load(), ctx.Err())
+		return fmt.Errorf("the upload did not end: %d files were answered: %w", u.filesAcked.Load(), ctx.Err())
 	}
 }
 
-// result is how rclone ended; it has.
-func (u *upload) result() error {
-	if u.err != nil {
-		return fmt.Errorf("rclone: %w:\n%s", u.err, boxproc.LastLines(u.said.String(), 15))
+// exitError is how rclone ended; it has.
+func (u *rcloneUpload) exitError() error {
+	if u.exitErr != nil {
+		return fmt.Errorf("rclone: %w:\n%s", u.exitErr, boxproc.LastLines(u.stderr.String(), 15))
 	}
 	return nil
 }
 
 // stop ends rclone and the proxy. It may be called twice.
-func (u *upload) stop() {
+func (u *rcloneUpload) stop() {
 	if err := u.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		fmt.Fprintln(u.s.Out, "end rclone:", err)
+		fmt.Fprintln(u.scenario.Out, "end rclone:", err)
 	}
-	<-u.ended
+	<-u.done
 	u.proxy.Close()
 }

@@ -18,139 +18,139 @@ import (
 
 // Where everything is, below Config.Root.
 const (
-	Program  = "/usr/local/bin/redhen"
-	Unit     = "/etc/systemd/system/redhen.service"
-	Sysusers = "/etc/sysusers.d/redhen.conf"
-	Settings = "/etc/default/redhen"
-	State    = "/var/lib/redhen"
+	BinaryPath   = "/usr/local/bin/redhen"
+	UnitPath     = "/etc/systemd/system/redhen.service"
+	SysusersPath = "/etc/sysusers.d/redhen.conf"
+	SettingsPath = "/etc/default/redhen"
+	StateDir     = "/var/lib/redhen"
 
-	packaged = "/usr/lib/systemd/system/redhen.service" // of the Debian package
-	running  = "/run/systemd/system"                    // there while systemd runs
+	debianUnitPath    = "/usr/lib/systemd/system/redhen.service" // of the Debian package
+	systemdRuntimeDir = "/run/systemd/system"                    // there while systemd runs
 )
 
 var (
 	//go:embed files/redhen.service
-	unit string
+	unitTemplate string
 	//go:embed files/redhen.sysusers
-	sysusers string
+	sysusersConfig string
 	//go:embed files/redhen.default
-	settings string
+	defaultSettings string
 )
 
 // Errors that the command turns into sentences.
 var (
-	ErrNotRoot   = errors.New("only root can install a box")
-	ErrNoSystemd = errors.New("this machine has no systemd")
-	ErrPackaged  = errors.New("the Debian package of redhen is installed")
-	ErrAbsent    = errors.New("no box is installed")
-	ErrPortTaken = errors.New("another program uses the address of the pages")
+	ErrNotRoot                = errors.New("only root can install a box")
+	ErrNoSystemd              = errors.New("this machine has no systemd")
+	ErrDebianPackageInstalled = errors.New("the Debian package of redhen is installed")
+	ErrNotInstalled           = errors.New("no box is installed")
+	ErrPortInUse              = errors.New("another program uses the address of the pages")
 )
 
 // Config says what to install. Zero values mean the default, but for From and Run.
 type Config struct {
-	From string // the program to install
-	HTTP string // where the pages are; "" = :80
-	P2P  int    // 0 = 4717
-	Root string // below which the files go; "" = /
-	Out  io.Writer
+	SourceBinary string // the program to install
+	HTTPAddr     string // where the pages are; "" = :80
+	P2PPort      int    // 0 = 4717
+	Root         string // below which the files go; "" = /
+	Out          io.Writer
 
-	// Run runs a program of the machine and waits for it.
-	Run func(ctx context.Context, name string, args ...string) error
+	// RunCommand runs a program of the machine and waits for it.
+	RunCommand func(ctx context.Context, name string, args ...string) error
 	// UID is who asks; 0 is root.
 	UID int
 }
 
-func (c *Config) path(p string) string { return filepath.Join("/", c.Root, p) }
+func (c *Config) rootedPath(p string) string { return filepath.Join("/", c.Root, p) }
 
-func (c *Config) there(p string) bool {
-	_, err := os.Stat(c.path(p))
+func (c *Config) fileExists(p string) bool {
+	_, err := os.Stat(c.rootedPath(p))
 	return err == nil
 }
 
-func (c *Config) say(format string, args ...any) { fmt.Fprintf(c.Out, format+"\n", args...) }
+func (c *Config) printLine(format string, args ...any) { fmt.Fprintf(c.Out, format+"\n", args...) }
 
 // Install makes this machine a box, or brings the program of an installed one up to
 // date. Settings that are there stay, but for those that are named. Without a running
 // systemd, as in a chroot, everything is put in place and nothing started.
 func Install(ctx context.Context, c Config) error {
-	if err := c.mayInstall(); err != nil {
+	if err := c.checkCanInstall(); err != nil {
 		return err
 	}
 	if err := c.writeFiles(); err != nil {
 		return err
 	}
-	if err := c.makeUser(ctx); err != nil {
+	if err := c.createUser(ctx); err != nil {
 		return err
 	}
-	if !c.there(running) {
-		if err := c.enableByHand(); err != nil {
+	if !c.fileExists(systemdRuntimeDir) {
+		if err := c.enableUnitBySymlink(); err != nil {
 			return err
 		}
-		c.say("Everything is in place. systemd does not run here, so the box starts with the machine.")
+		c.printLine("Everything is in place. systemd does not run here, so the box starts with the machine.")
 		return nil
 	}
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", "redhen.service"}, {"restart", "redhen.service"}} {
-		if err := c.Run(ctx, "systemctl", args...); err != nil {
+		if err := c.RunCommand(ctx, "systemctl", args...); err != nil {
 			return err
 		}
 	}
-	c.say("The box runs, and starts with the machine. What it keeps is in %s.", State)
+	c.printLine("The box runs, and starts with the machine. What it keeps is in %s.", StateDir)
 	return nil
 }
 
-func (c *Config) mayInstall() error {
+func (c *Config) checkCanInstall() error {
 	switch {
 	case c.UID != 0:
 		return ErrNotRoot
-	case c.there(packaged):
-		return ErrPackaged
-	case !c.there("/usr/lib/systemd/systemd") && !c.there("/lib/systemd/systemd"):
+	case c.fileExists(debianUnitPath):
+		return ErrDebianPackageInstalled
+	case !c.fileExists("/usr/lib/systemd/systemd") && !c.fileExists("/lib/systemd/systemd"):
 		return ErrNoSystemd
 	}
-	if c.there(Unit) || !c.there(running) {
+	if c.fileExists(UnitPath) || !c.fileExists(systemdRuntimeDir) {
 		return nil // its own box may hold the port
 	}
-	pages := c.HTTP
-	if pages == "" {
-		pages = ":80"
+	httpAddr := c.HTTPAddr
+	if httpAddr == "" {
+		httpAddr = ":80"
 	}
-	l, err := net.Listen("tcp", pages)
+	l, err := net.Listen("tcp", httpAddr)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrPortTaken, err)
+		return fmt.Errorf("%w: %w", ErrPortInUse, err)
 	}
 	return l.Close()
 }
 
 func (c *Config) writeFiles() error {
-	if err := c.copyProgram(); err != nil {
+	if err := c.copyBinary(); err != nil {
 		return err
 	}
-	kept, err := os.ReadFile(c.path(Settings))
+	existing, err := os.ReadFile(c.rootedPath(SettingsPath))
 	if errors.Is(err, fs.ErrNotExist) {
-		kept, err = []byte(settings), nil
+		existing, err = []byte(defaultSettings), nil
 	}
 	if err != nil {
 		return fmt.Errorf("install: %w", err)
 	}
-	values := string(kept)
-	if c.HTTP != "" {
-		values = setting(values, "REDHEN_HTTP", c.HTTP)
+	values := string(existing)
+	if c.HTTPAddr != "" {
+		values = withSetting(values, "REDHEN_HTTP", c.HTTPAddr)
 	}
-	if c.P2P != 0 {
-		values = setting(values, "REDHEN_P2P", strconv.Itoa(c.P2P))
+	if c.P2PPort != 0 {
+		values = withSetting(values, "REDHEN_P2P", strconv.Itoa(c.P2PPort))
 	}
 	for path, content := range map[string]string{
-		Unit: strings.ReplaceAll(unit, "@PROGRAM@", Program), Sysusers: sysusers, Settings: values,
+		UnitPath: strings.ReplaceAll(unitTemplate, "@PROGRAM@", BinaryPath), SysusersPath: sysusersConfig, SettingsPath: values,
 	} {
-		if err := replace(c.path(path), strings.NewReader(content), 0o644); err != nil {
+		if err := writeFileAtomic(c.rootedPath(path), strings.NewReader(content), 0o644); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// setting replaces the line of a name, or adds one.
-func setting(file, name, value string) string {
+// withSetting replaces the line of a name, or adds one.
+func withSetting(file, name, value string) string {
 	lines := strings.Split(strings.TrimRight(file, "\n"), "\n")
 	done := false
 	for i, l := range lines {
@@ -164,8 +164,8 @@ func setting(file, name, value string) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-func (c *Config) copyProgram() error {
-	from, err := os.Open(c.From)
+func (c *Config) copyBinary() error {
+	from, err := os.Open(c.SourceBinary)
 	if err != nil {
 		return fmt.Errorf("install: %w", err)
 	}
@@ -174,15 +174,15 @@ func (c *Config) copyProgram() error {
 	if err != nil {
 		return fmt.Errorf("install: %w", err)
 	}
-	if b, err := os.Stat(c.path(Program)); err == nil && os.SameFile(a, b) {
+	if b, err := os.Stat(c.rootedPath(BinaryPath)); err == nil && os.SameFile(a, b) {
 		return nil
 	}
-	return replace(c.path(Program), from, 0o755)
+	return writeFileAtomic(c.rootedPath(BinaryPath), from, 0o755)
 }
 
-// replace writes a file beside the old one and takes its place: a program that runs
+// writeFileAtomic writes a file beside the old one and takes its place: a program that runs
 // cannot be written over, and a power cut leaves the old or the new one.
-func replace(path string, content io.Reader, mode fs.FileMode) error {
+func writeFileAtomic(path string, content io.Reader, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("install: %w", err)
 	}
@@ -202,33 +202,33 @@ func replace(path string, content io.Reader, mode fs.FileMode) error {
 	return nil
 }
 
-// makeUser makes the user of the box, by systemd or by hand.
-func (c *Config) makeUser(ctx context.Context) error {
-	args := []string{Sysusers}
+// createUser makes the user of the box, by systemd or by hand.
+func (c *Config) createUser(ctx context.Context) error {
+	args := []string{SysusersPath}
 	if c.Root != "" {
-		args = []string{"--root=" + c.Root, Sysusers}
+		args = []string{"--root=" + c.Root, SysusersPath}
 	}
-	err := c.Run(ctx, "systemd-sysusers", args...)
+	err := c.RunCommand(ctx, "systemd-sysusers", args...)
 	if err == nil {
 		return nil
 	}
 	if c.Root != "" {
 		return err
 	}
-	again := c.Run(ctx, "useradd", "--system", "--home-dir", State, "--no-create-home", "--shell", "/usr/sbin/nologin", "--user-group", "redhen")
-	if again != nil {
-		return errors.Join(err, again)
+	useraddErr := c.RunCommand(ctx, "useradd", "--system", "--home-dir", StateDir, "--no-create-home", "--shell", "/usr/sbin/nologin", "--user-group", "redhen")
+	if useraddErr != nil {
+		return errors.Join(err, useraddErr)
 	}
 	return nil
 }
 
-// enableByHand has the unit start with the machine: what systemctl enable does.
-func (c *Config) enableByHand() error {
-	link := c.path("/etc/systemd/system/multi-user.target.wants/redhen.service")
+// enableUnitBySymlink has the unit start with the machine: what systemctl enable does.
+func (c *Config) enableUnitBySymlink() error {
+	link := c.rootedPath("/etc/systemd/system/multi-user.target.wants/redhen.service")
 	if err := os.MkdirAll(filepath.Dir(link), 0o755); err != nil {
 		return fmt.Errorf("install: %w", err)
 	}
-	if err := os.Symlink(Unit, link); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := os.Symlink(UnitPath, link); err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("install: %w", err)
 	}
 	return nil
@@ -240,26 +240,26 @@ func Uninstall(ctx context.Context, c Config) error {
 	switch {
 	case c.UID != 0:
 		return ErrNotRoot
-	case c.there(packaged):
-		return ErrPackaged
-	case !c.there(Unit):
-		return ErrAbsent
+	case c.fileExists(debianUnitPath):
+		return ErrDebianPackageInstalled
+	case !c.fileExists(UnitPath):
+		return ErrNotInstalled
 	}
-	if c.there(running) {
-		if err := c.Run(ctx, "systemctl", "disable", "--now", "redhen.service"); err != nil {
+	if c.fileExists(systemdRuntimeDir) {
+		if err := c.RunCommand(ctx, "systemctl", "disable", "--now", "redhen.service"); err != nil {
 			return err
 		}
 	}
-	for _, p := range []string{"/etc/systemd/system/multi-user.target.wants/redhen.service", Unit, Sysusers, Settings, Program} {
-		if err := os.Remove(c.path(p)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for _, p := range []string{"/etc/systemd/system/multi-user.target.wants/redhen.service", UnitPath, SysusersPath, SettingsPath, BinaryPath} {
+		if err := os.Remove(c.rootedPath(p)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("uninstall: %w", err)
 		}
 	}
-	if c.there(running) {
-		if err := c.Run(ctx, "systemctl", "daemon-reload"); err != nil {
+	if c.fileExists(systemdRuntimeDir) {
+		if err := c.RunCommand(ctx, "systemctl", "daemon-reload"); err != nil {
 			return err
 		}
 	}
-	c.say("The box is not installed any more. What it kept is still in %s: install it again, and it goes on. To give up its place in the circle, its friends say that it is gone.", State)
+	c.printLine("The box is not installed any more. What it kept is still in %s: install it again, and it goes on. To give up its place in the circle, its friends say that it is gone.", StateDir)
 	return nil
 }

@@ -13,94 +13,94 @@ import (
 
 // Where a relay is, below Config.Root. Program and user are those of a box.
 const (
-	RelayUnit     = "/etc/systemd/system/redhen-relay.service"
-	RelaySettings = "/etc/default/redhen-relay"
-	RelayState    = "/var/lib/redhen-relay"
+	RelayUnitPath     = "/etc/systemd/system/redhen-relay.service"
+	RelaySettingsPath = "/etc/default/redhen-relay"
+	RelayStateDir     = "/var/lib/redhen-relay"
 )
 
 var (
 	//go:embed files/redhen-relay.service
-	relayUnit string
+	relayUnitTemplate string
 	//go:embed files/redhen-relay.default
-	relaySettings string
+	defaultRelaySettings string
 )
 
-// Relay says for whom a relay is installed, and how much it passes on.
-type Relay struct {
-	Allow   []string // keys of circles
-	DailyGB int      // for each circle; 0 = as before, or no bound
-	Metrics string   // host:port; "" = as before, or nowhere
+// RelayOptions says for whom a relay is installed, and how much it passes on.
+type RelayOptions struct {
+	AllowedCircles []string // keys of circles
+	DailyLimitGB   int      // for each circle; 0 = as before, or no bound
+	MetricsAddr    string   // host:port; "" = as before, or nowhere
 }
 
-// ErrNobody says that no circle was named, now or before.
-var ErrNobody = errors.New("the relay is for no circle")
+// ErrNoAllowedCircles says that no circle was named, now or before.
+var ErrNoAllowedCircles = errors.New("the relay is for no circle")
 
 // InstallRelay makes this machine a relay, or changes one: settings that are there stay,
 // but for those that are named. A box may be installed beside it, on another port.
-func InstallRelay(ctx context.Context, c Config, r Relay) error {
-	if err := c.mayRelay(); err != nil {
+func InstallRelay(ctx context.Context, c Config, r RelayOptions) error {
+	if err := c.checkCanInstallRelay(); err != nil {
 		return err
 	}
-	values, err := c.relayValues(r)
+	values, err := c.renderRelaySettings(r)
 	if err != nil {
 		return err
 	}
-	if err := c.copyProgram(); err != nil {
+	if err := c.copyBinary(); err != nil {
 		return err
 	}
 	for path, content := range map[string]string{
-		RelayUnit: strings.ReplaceAll(relayUnit, "@PROGRAM@", Program), Sysusers: sysusers, RelaySettings: values,
+		RelayUnitPath: strings.ReplaceAll(relayUnitTemplate, "@PROGRAM@", BinaryPath), SysusersPath: sysusersConfig, RelaySettingsPath: values,
 	} {
-		if err := replace(c.path(path), strings.NewReader(content), 0o644); err != nil {
+		if err := writeFileAtomic(c.rootedPath(path), strings.NewReader(content), 0o644); err != nil {
 			return err
 		}
 	}
-	if err := c.makeUser(ctx); err != nil {
+	if err := c.createUser(ctx); err != nil {
 		return err
 	}
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", "redhen-relay.service"}, {"restart", "redhen-relay.service"}} {
-		if err := c.Run(ctx, "systemctl", args...); err != nil {
+		if err := c.RunCommand(ctx, "systemctl", args...); err != nil {
 			return err
 		}
 	}
-	c.say("The relay runs, and starts with the machine. journalctl -u redhen-relay tells its name, which the boxes need.")
+	c.printLine("The relay runs, and starts with the machine. journalctl -u redhen-relay tells its name, which the boxes need.")
 	return nil
 }
 
-func (c *Config) mayRelay() error {
+func (c *Config) checkCanInstallRelay() error {
 	switch {
 	case c.UID != 0:
 		return ErrNotRoot
-	case !c.there(running):
+	case !c.fileExists(systemdRuntimeDir):
 		return ErrNoSystemd
 	}
 	return nil
 }
 
-// relayValues returns the settings file.
-func (c *Config) relayValues(r Relay) (string, error) {
-	kept, err := os.ReadFile(c.path(RelaySettings))
+// renderRelaySettings returns the settings file.
+func (c *Config) renderRelaySettings(r RelayOptions) (string, error) {
+	existing, err := os.ReadFile(c.rootedPath(RelaySettingsPath))
 	if errors.Is(err, fs.ErrNotExist) {
-		kept, err = []byte(relaySettings), nil
+		existing, err = []byte(defaultRelaySettings), nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("install: %w", err)
 	}
-	values := string(kept)
-	if len(r.Allow) > 0 {
-		values = setting(values, "REDHEN_ALLOW", strings.Join(r.Allow, ","))
+	values := string(existing)
+	if len(r.AllowedCircles) > 0 {
+		values = withSetting(values, "REDHEN_ALLOW", strings.Join(r.AllowedCircles, ","))
 	}
 	if strings.Contains("\n"+values, "\nREDHEN_ALLOW=\n") {
-		return "", ErrNobody
+		return "", ErrNoAllowedCircles
 	}
-	if c.P2P != 0 {
-		values = setting(values, "REDHEN_P2P", strconv.Itoa(c.P2P))
+	if c.P2PPort != 0 {
+		values = withSetting(values, "REDHEN_P2P", strconv.Itoa(c.P2PPort))
 	}
-	if r.DailyGB != 0 {
-		values = setting(values, "REDHEN_DAILY_GB", strconv.Itoa(r.DailyGB))
+	if r.DailyLimitGB != 0 {
+		values = withSetting(values, "REDHEN_DAILY_GB", strconv.Itoa(r.DailyLimitGB))
 	}
-	if r.Metrics != "" {
-		values = setting(values, "REDHEN_METRICS", r.Metrics)
+	if r.MetricsAddr != "" {
+		values = withSetting(values, "REDHEN_METRICS", r.MetricsAddr)
 	}
 	return values, nil
 }
@@ -111,28 +111,28 @@ func UninstallRelay(ctx context.Context, c Config) error {
 	switch {
 	case c.UID != 0:
 		return ErrNotRoot
-	case !c.there(RelayUnit):
-		return ErrAbsent
+	case !c.fileExists(RelayUnitPath):
+		return ErrNotInstalled
 	}
-	if c.there(running) {
-		if err := c.Run(ctx, "systemctl", "disable", "--now", "redhen-relay.service"); err != nil {
+	if c.fileExists(systemdRuntimeDir) {
+		if err := c.RunCommand(ctx, "systemctl", "disable", "--now", "redhen-relay.service"); err != nil {
 			return err
 		}
 	}
-	files := []string{RelayUnit, RelaySettings}
-	if !c.there(Unit) && !c.there(packaged) {
-		files = append(files, Sysusers, Program)
+	files := []string{RelayUnitPath, RelaySettingsPath}
+	if !c.fileExists(UnitPath) && !c.fileExists(debianUnitPath) {
+		files = append(files, SysusersPath, BinaryPath)
 	}
 	for _, p := range files {
-		if err := os.Remove(c.path(p)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(c.rootedPath(p)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("uninstall: %w", err)
 		}
 	}
-	if c.there(running) {
-		if err := c.Run(ctx, "systemctl", "daemon-reload"); err != nil {
+	if c.fileExists(systemdRuntimeDir) {
+		if err := c.RunCommand(ctx, "systemctl", "daemon-reload"); err != nil {
 			return err
 		}
 	}
-	c.say("The relay is not installed any more. Its key is still in %s: install it again, and the boxes know it.", RelayState)
+	c.printLine("The relay is not installed any more. Its key is still in %s: install it again, and the boxes know it.", RelayStateDir)
 	return nil
 }

@@ -9,26 +9,26 @@ import (
 	"strings"
 )
 
-// limitPercent of the memory is for the Go runtime. The rest is for the page cache, which holds
+// memoryLimitPercent of the memory is for the Go runtime. The rest is for the page cache, which holds
 // the states, and for the processes that decode pictures.
-const limitPercent = 60
+const memoryLimitPercent = 60
 
-// SetLimit has the garbage collector keep the process within the memory that it can have, unless
+// SetMemoryLimit has the garbage collector keep the process within the memory that it can have, unless
 // GOMEMLIMIT says otherwise.
-func SetLimit() {
-	if have := available(os.DirFS("/")); have > 0 && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(have / 100 * limitPercent)
+func SetMemoryLimit() {
+	if have := availableMemory(os.DirFS("/")); have > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(have / 100 * memoryLimitPercent)
 	}
 }
 
-// available returns the least of the machine's memory, the limits of this process's control groups
+// availableMemory returns the least of the machine's memory, the limits of this process's control groups
 // and its limit on data, in bytes. It is zero if none can be read.
-func available(root fs.FS) (least int64) {
+func availableMemory(root fs.FS) (least int64) {
 	consider := func(file, label string, unit int64) {
 		text, _ := fs.ReadFile(root, file) // a missing file sets no limit
 		_, rest, _ := strings.Cut(string(text), label)
-		word, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
-		if n, err := strconv.ParseInt(word, 10, 64); err == nil && n > 0 && (least == 0 || n*unit < least) {
+		number, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
+		if n, err := strconv.ParseInt(number, 10, 64); err == nil && n > 0 && (least == 0 || n*unit < least) {
 			least = n * unit
 		}
 	}

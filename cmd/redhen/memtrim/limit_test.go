@@ -6,7 +6,7 @@ import (
 )
 
 // The formats are those of proc_meminfo(5), proc_pid_limits(5) and cgroups(7).
-func TestAvailable_IsTheLeastLimit(t *testing.T) {
+func TestAvailableMemory_ReturnsSmallestLimit(t *testing.T) {
 	const meminfo = "MemTotal:         439184 kB\nMemFree:           12000 kB\n"
 	for name, tc := range map[string]struct {
 		files map[string]string
@@ -24,7 +24,7 @@ func TestAvailable_IsTheLeastLimit(t *testing.T) {
 		for path, text := range tc.files {
 			root[path] = &fstest.MapFile{Data: []byte(text)}
 		}
-		if got := available(root); got != tc.want {
+		if got := availableMemory(root); got != tc.want {
 			t.Errorf("%s: got %d, want %d", name, got, tc.want)
 		}
 	}

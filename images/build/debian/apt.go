@@ -14,76 +14,76 @@ import (
 	"strings"
 )
 
-// keyring is what apt checks Debian's signatures by.
-const keyring = "/usr/share/keyrings/debian-archive-keyring.gpg"
+// archiveKeyringPath is what apt checks Debian's signatures by.
+const archiveKeyringPath = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
-// ErrMoved says that Debian has another version than the pinned one.
-var ErrMoved = errors.New("a pinned version is no longer what Debian has: run make pins, and look at what changed")
+// ErrPinnedVersionGone says that Debian has another version than the pinned one.
+var ErrPinnedVersionGone = errors.New("a pinned version is no longer what Debian has: run make pins, and look at what changed")
 
-// Store fetches packages and keeps them.
-type Store struct {
-	Dir string    // where packages are kept; empty: a folder of this person's cache
-	Log io.Writer // nil: none
-	// Strict refuses what is not as pinned. Otherwise a version that Debian has taken
+// PackageStore fetches packages and keeps them.
+type PackageStore struct {
+	CacheDir string    // where packages are kept; empty: a folder of this person's cache
+	Log      io.Writer // nil: none
+	// RequirePinned refuses what is not as pinned. Otherwise a version that Debian has taken
 	// back, most often for the sake of security, is followed by the one that it has now.
-	Strict bool
-	// Unpinned takes whatever Debian has now, in any case.
-	Unpinned bool
+	RequirePinned bool
+	// IgnorePins takes whatever Debian has now, in any case.
+	IgnorePins bool
 }
 
-// Missing names what this computer lacks to fetch packages; empty: nothing.
-func Missing() string {
+// MissingPrerequisite names what this computer lacks to fetch packages; empty: nothing.
+func MissingPrerequisite() string {
 	for _, tool := range []string{"apt-get", "apt-cache", "dpkg-deb"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			return tool
 		}
 	}
-	if _, err := os.Stat(keyring); err != nil {
-		return keyring
+	if _, err := os.Stat(archiveKeyringPath); err != nil {
+		return archiveKeyringPath
 	}
 	return ""
 }
 
-// Get returns the files of packages, in the order of their names.
-func (s *Store) Get(ctx context.Context, arch string, names ...string) ([]string, error) {
-	if err := s.open(); err != nil {
+// Fetch returns the files of packages, in the order of their names.
+func (s *PackageStore) Fetch(ctx context.Context, arch string, names ...string) ([]string, error) {
+	if err := s.initCache(); err != nil {
 		return nil, err
 	}
-	wanted, err := s.pins(arch, names)
+	wanted, err := s.resolvePins(arch, names)
 	if err != nil {
 		return nil, err
 	}
 	var missing []Pin
-	have := map[string]string{}
+	cached := map[string]string{}
 	for _, p := range wanted {
-		if path := s.path(p); p.Sum != "" && sumOf(path) == p.Sum {
-			have[p.Name] = path
+		if path := s.cachePath(p); p.SHA256 != "" && hashFileHex(path) == p.SHA256 {
+			cached[p.Name] = path
 			continue
 		}
 		missing = append(missing, p)
 	}
 	if len(missing) > 0 {
-		if err := s.fetch(ctx, arch, missing, have); err != nil {
+		if err := s.downloadToCache(ctx, arch, missing, cached); err != nil {
 			return nil, err
 		}
 	}
 	var paths []string
 	for _, name := range names {
-		paths = append(paths, have[name])
+		paths = append(paths, cached[name])
 	}
 	return paths, nil
 }
 
-// pins are those of the packages, without version and hash where none is asked for.
-func (s *Store) pins(arch string, names []string) (wanted []Pin, err error) {
+// resolvePins are those of the packages, without version and hash where none is asked for.
+func (s *PackageStore) resolvePins(arch string, names []string) (wanted []Pin, err error) {
 	all, err := Pins()
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {
-		p, ok := pinOf(all, name, arch)
+		p, ok := findPin(all, name, arch)
 		switch {
-		case s.Unpinned:
+		case s.IgnorePins:
 			p = Pin{Name: name, Arch: arch}
 		case !ok:
 			return nil, fmt.Errorf("fetch %s: it is not in pins.txt for %s", name, arch)
@@ -93,80 +93,80 @@ func (s *Store) pins(arch string, names []string) (wanted []Pin, err error) {
 	return wanted, nil
 }
 
-func (s *Store) open() error {
+func (s *PackageStore) initCache() error {
 	if s.Log == nil {
 		s.Log = io.Discard
 	}
-	if s.Dir == "" {
+	if s.CacheDir == "" {
 		cache, err := os.UserCacheDir()
 		if err != nil {
 			return fmt.Errorf("keep Debian's packages: %w", err)
 		}
-		s.Dir = filepath.Join(cache, "redhen", "debian")
+		s.CacheDir = filepath.Join(cache, "redhen", "debian")
 	}
-	return os.MkdirAll(s.Dir, 0o755)
+	return os.MkdirAll(s.CacheDir, 0o755)
 }
 
-// path is where a package with this hash is kept.
-func (s *Store) path(p Pin) string { return filepath.Join(s.Dir, p.Sum+".deb") }
+// cachePath is where a package with this hash is kept.
+func (s *PackageStore) cachePath(p Pin) string { return filepath.Join(s.CacheDir, p.SHA256+".deb") }
 
-// fetch has apt bring packages, keeps them under their hashes, and notes where.
-func (s *Store) fetch(ctx context.Context, arch string, pins []Pin, have map[string]string) error {
-	a, err := s.apt(ctx, arch)
+// downloadToCache has apt bring packages, keeps them under their hashes, and notes where.
+func (s *PackageStore) downloadToCache(ctx context.Context, arch string, pins []Pin, cached map[string]string) error {
+	a, err := s.newAptClient(ctx, arch)
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp(s.Dir, "new-")
+	dir, err := os.MkdirTemp(s.CacheDir, "new-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	if err := a.download(ctx, dir, pins); err != nil {
-		if ctx.Err() != nil || s.Strict {
-			return fmt.Errorf("%w (%w)", ErrMoved, err)
+		if ctx.Err() != nil || s.RequirePinned {
+			return fmt.Errorf("%w (%w)", ErrPinnedVersionGone, err)
 		}
-		fmt.Fprintf(s.Log, "%v: %v\n", ErrMoved, err)
+		fmt.Fprintf(s.Log, "%v: %v\n", ErrPinnedVersionGone, err)
 		for i := range pins {
-			pins[i].Version, pins[i].Sum = "", ""
+			pins[i].Version, pins[i].SHA256 = "", ""
 		}
 		if err := a.download(ctx, dir, pins); err != nil {
 			return err
 		}
 	}
-	return s.keep(ctx, dir, pins, have)
+	return s.verifyAndCache(ctx, dir, pins, cached)
 }
 
-// keep moves the packages in a folder to where they are kept.
-func (s *Store) keep(ctx context.Context, dir string, pins []Pin, have map[string]string) error {
+// verifyAndCache moves the packages in a folder to where they are kept.
+func (s *PackageStore) verifyAndCache(ctx context.Context, dir string, pins []Pin, cached map[string]string) error {
 	got, err := filepath.Glob(filepath.Join(dir, "*.deb"))
 	if err != nil {
 		return err
 	}
 	for _, path := range got {
-		name, err := About(ctx, path, "Package")
+		name, err := ControlField(ctx, path, "Package")
 		if err != nil {
 			return err
 		}
 		i := slices.IndexFunc(pins, func(p Pin) bool { return p.Name == name })
-		sum := sumOf(path)
-		if i < 0 || pins[i].Sum != "" && pins[i].Sum != sum {
+		sum := hashFileHex(path)
+		if i < 0 || pins[i].SHA256 != "" && pins[i].SHA256 != sum {
 			return fmt.Errorf("fetch %s: it has another content than the pinned one", name)
 		}
-		have[name] = s.path(Pin{Sum: sum})
-		if err := os.Rename(path, have[name]); err != nil {
+		cached[name] = s.cachePath(Pin{SHA256: sum})
+		if err := os.Rename(path, cached[name]); err != nil {
 			return err
 		}
 	}
 	for _, p := range pins {
-		if have[p.Name] == "" {
+		if cached[p.Name] == "" {
 			return fmt.Errorf("fetch %s: it did not come", p.Name)
 		}
 	}
 	return nil
 }
 
-// sumOf is the SHA-256 of a file in hex, empty when it cannot be read.
-func sumOf(path string) string {
+// hashFileHex is the SHA-256 of a file in hex, empty when it cannot be read.
+func hashFileHex(path string) string {
 	f, err := os.Open(path)
 	if err != nil {
 		return ""
@@ -179,31 +179,31 @@ func sumOf(path string) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// apt is Debian's own client, which looks at a list of its own and leaves this
+// aptClient is Debian's own client, which looks at a list of its own and leaves this
 // computer's alone. It checks signatures and hashes.
-type apt struct {
+type aptClient struct {
 	options []string
 	log     io.Writer
 }
 
-// apt prepares the client for an architecture, with fresh lists.
-func (s *Store) apt(ctx context.Context, arch string) (*apt, error) {
-	root := filepath.Join(s.Dir, "apt-"+arch)
+// newAptClient prepares the client for an architecture, with fresh lists.
+func (s *PackageStore) newAptClient(ctx context.Context, arch string) (*aptClient, error) {
+	root := filepath.Join(s.CacheDir, "apt-"+arch)
 	for _, dir := range []string{"state/lists/partial", "cache/archives/partial"} {
 		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
 			return nil, err
 		}
 	}
-	sources, err := sources(ctx)
+	sourcesList, err := hostSourcesList(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for name, text := range map[string]string{"status": "", "sources.list": sources} {
+	for name, text := range map[string]string{"status": "", "sources.list": sourcesList} {
 		if err := os.WriteFile(filepath.Join(root, name), []byte(text), 0o644); err != nil {
 			return nil, err
 		}
 	}
-	a := &apt{log: s.Log, options: []string{"-q"}}
+	a := &aptClient{log: s.Log, options: []string{"-q"}}
 	for _, o := range []string{
 		"APT::Architecture=" + arch, "APT::Architectures::=" + arch, "APT::Sandbox::User=", "Acquire::Languages=none",
 		"Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false", "Acquire::Retries=3",
@@ -213,22 +213,22 @@ func (s *Store) apt(ctx context.Context, arch string) (*apt, error) {
 	} {
 		a.options = append(a.options, "-o", o)
 	}
-	return a, a.run(ctx, "", "update")
+	return a, a.runAptGet(ctx, "", "update")
 }
 
-func (a *apt) run(ctx context.Context, dir string, args ...string) error {
+func (a *aptClient) runAptGet(ctx context.Context, dir string, args ...string) error {
 	cmd := exec.CommandContext(ctx, "apt-get", slices.Concat(a.options, args)...)
 	cmd.Dir = dir
-	said := &strings.Builder{}
-	cmd.Stdout, cmd.Stderr = a.log, io.MultiWriter(a.log, said)
+	stderr := &strings.Builder{}
+	cmd.Stdout, cmd.Stderr = a.log, io.MultiWriter(a.log, stderr)
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("apt-get %s: %w: %s", args[0], err, strings.TrimSpace(said.String()))
+		return fmt.Errorf("apt-get %s: %w: %s", args[0], err, strings.TrimSpace(stderr.String()))
 	}
 	return nil
 }
 
 // download brings packages into a folder, those without a version in the newest one.
-func (a *apt) download(ctx context.Context, dir string, pins []Pin) error {
+func (a *aptClient) download(ctx context.Context, dir string, pins []Pin) error {
 	args := []string{"download"}
 	for _, p := range pins {
 		if p.Version != "" {
@@ -236,19 +236,19 @@ func (a *apt) download(ctx context.Context, dir string, pins []Pin) error {
 		}
 		args = append(args, p.Name)
 	}
-	return a.run(ctx, dir, args...)
+	return a.runAptGet(ctx, dir, args...)
 }
 
-// sources is a list of Suite at the mirrors that this computer uses for its own.
-func sources(ctx context.Context) (string, error) {
+// hostSourcesList is a list of Suite at the mirrors that this computer uses for its own.
+func hostSourcesList(ctx context.Context) (string, error) {
 	out, err := exec.CommandContext(ctx, "apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages").Output()
 	if err != nil {
 		return "", fmt.Errorf("ask apt for its mirrors: %w", err)
 	}
-	return sourcesOf(strings.Fields(string(out)))
+	return formatSourcesList(strings.Fields(string(out)))
 }
 
-func sourcesOf(mirrors []string) (string, error) {
+func formatSourcesList(mirrors []string) (string, error) {
 	list := ""
 	slices.Sort(mirrors)
 	for _, uri := range slices.Compact(mirrors) {
@@ -261,7 +261,7 @@ func sourcesOf(mirrors []string) (string, error) {
 		default:
 			continue
 		}
-		list += fmt.Sprintf("deb [signed-by=%s] %s %s main non-free-firmware\n", keyring, uri, suite)
+		list += fmt.Sprintf("deb [signed-by=%s] %s %s main non-free-firmware\n", archiveKeyringPath, uri, suite)
 	}
 	if list == "" {
 		return "", errors.New("apt of this computer knows no mirror of Debian")
@@ -269,8 +269,8 @@ func sourcesOf(mirrors []string) (string, error) {
 	return list, nil
 }
 
-// About reads a field of a package.
-func About(ctx context.Context, path, field string) (string, error) {
+// ControlField reads a field of a package.
+func ControlField(ctx context.Context, path, field string) (string, error) {
 	out, err := exec.CommandContext(ctx, "dpkg-deb", "-f", path, field).Output()
 	if err != nil {
 		return "", fmt.Errorf("read %s of %s: %w", field, filepath.Base(path), err)

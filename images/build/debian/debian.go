@@ -19,19 +19,19 @@ const Suite = "trixie"
 type Pin struct {
 	Name, Version string
 	Arch          string // Debian's word: amd64, arm64
-	Sum           string // SHA-256 of the package, in hex
+	SHA256        string // SHA-256 of the package, in hex
 }
 
 // String is the line of a pin in pins.txt.
 func (p Pin) String() string {
-	return strings.Join([]string{p.Name, p.Version, p.Arch, p.Sum}, " ")
+	return strings.Join([]string{p.Name, p.Version, p.Arch, p.SHA256}, " ")
 }
 
 //go:embed pins.txt
-var pinned string
+var pinsFileText string
 
 // Pins returns all pins.
-func Pins() ([]Pin, error) { return parsePins(pinned) }
+func Pins() ([]Pin, error) { return parsePins(pinsFileText) }
 
 func parsePins(text string) (all []Pin, err error) {
 	for line := range strings.Lines(text) {
@@ -47,8 +47,8 @@ func parsePins(text string) (all []Pin, err error) {
 	return all, nil
 }
 
-// pinOf returns the pin of a package, false when it has none.
-func pinOf(all []Pin, name, arch string) (Pin, bool) {
+// findPin returns the pin of a package, false when it has none.
+func findPin(all []Pin, name, arch string) (Pin, bool) {
 	i := slices.IndexFunc(all, func(p Pin) bool { return p.Name == name && p.Arch == arch })
 	if i < 0 {
 		return Pin{}, false

@@ -10,12 +10,12 @@ import (
 )
 
 // Nothing of what programs and drivers load is missing in the image.
-func TestNoLibraryIsMissing(t *testing.T) {
-	if Missing() != "" {
+func TestAddWifi_IncludesAllLibrariesAndFirmware(t *testing.T) {
+	if MissingPrerequisite() != "" {
 		t.Fatal("apt is not here")
 	}
 	for _, arch := range []string{"amd64", "arm64"} {
-		s := &Store{Strict: true}
+		s := &PackageStore{RequirePinned: true}
 		tree := t.TempDir()
 		if err := os.MkdirAll(filepath.Join(tree, "lib"), 0o755); err != nil {
 			t.Fatal(err)
@@ -24,22 +24,22 @@ func TestNoLibraryIsMissing(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, program := range []string{"usr/sbin/wpa_supplicant", "usr/sbin/hostapd"} {
-			needs(t, tree, arch, program, map[string]bool{})
+			checkLibrariesPresent(t, tree, arch, program, map[string]bool{})
 		}
 		if _, err := os.Stat(filepath.Join(tree, "lib/firmware/regulatory.db")); err != nil {
 			t.Error(err)
 		}
 		if arch == "arm64" {
-			everyRadio(t, tree)
+			checkFirmwareForAllBoards(t, tree)
 		}
 	}
 }
 
-// everyRadio looks for the firmware of each board as its driver does (brcmfmac/firmware.c): by the
+// checkFirmwareForAllBoards looks for the firmware of each board as its driver does (brcmfmac/firmware.c): by the
 // chip (sdio.c) and the first name in the board's device tree, then by the chip alone.
-func everyRadio(t *testing.T, tree string) {
+func checkFirmwareForAllBoards(t *testing.T, tree string) {
 	t.Helper()
-	there := func(name string) bool {
+	exists := func(name string) bool {
 		st, err := os.Stat(filepath.Join(tree, "lib/firmware/brcm/brcmfmac"+name))
 		return err == nil && st.Size() > 0
 	}
@@ -50,7 +50,7 @@ func everyRadio(t *testing.T, tree string) {
 	} {
 		for _, board := range boards {
 			for _, ext := range []string{".bin", ".txt", ".clm_blob"} {
-				if !there(chip+"-sdio.raspberrypi,"+board+ext) && !there(chip+"-sdio"+ext) {
+				if !exists(chip+"-sdio.raspberrypi,"+board+ext) && !exists(chip+"-sdio"+ext) {
 					t.Errorf("%s with the chip %s has no %s", board, chip, ext)
 				}
 			}
@@ -58,8 +58,8 @@ func everyRadio(t *testing.T, tree string) {
 	}
 }
 
-// needs looks that all libraries of a program, and theirs, are in a tree.
-func needs(t *testing.T, tree, arch, name string, seen map[string]bool) {
+// checkLibrariesPresent looks that all libraries of a program, and theirs, are in a tree.
+func checkLibrariesPresent(t *testing.T, tree, arch, name string, seen map[string]bool) {
 	t.Helper()
 	if seen[name] {
 		return
@@ -76,10 +76,10 @@ func needs(t *testing.T, tree, arch, name string, seen map[string]bool) {
 		t.Fatal(err)
 	}
 	for _, lib := range libs {
-		path := "usr/lib/" + triple(arch) + "/" + lib
-		if lib == loader(arch) {
-			path = loaderPath(arch)
+		path := "usr/lib/" + multiarchTriplet(arch) + "/" + lib
+		if lib == dynamicLinkerName(arch) {
+			path = dynamicLinkerPath(arch)
 		}
-		needs(t, tree, arch, path, seen)
+		checkLibrariesPresent(t, tree, arch, path, seen)
 	}
 }

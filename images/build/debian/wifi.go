@@ -10,14 +10,14 @@ import (
 	"strings"
 )
 
-// take is a file of a package that goes into an image. %s stands for the folder of the
+// packageFile is a file of a package that goes into an image. %s stands for the folder of the
 // architecture's libraries. A path with a star is a pattern. The name in the image is
 // the same unless it is given.
-type take struct{ pkg, path, as string }
+type packageFile struct{ pkg, path, destPath string }
 
-// libraries of the two programs, by package.
-func libraries() []take {
-	var all []take
+// sharedLibraryFiles of the two programs, by package.
+func sharedLibraryFiles() []packageFile {
+	var all []packageFile
 	for pkg, names := range map[string][]string{
 		"libc6": {"libc.so.6", "libm.so.6"}, "libnl-3-200": {"libnl-3.so.200"}, "libnl-genl-3-200": {"libnl-genl-3.so.200"},
 		"libnl-route-3-200": {"libnl-route-3.so.200"}, "libpcsclite1": {"libpcsclite.so.1"}, "libssl3t64": {"libssl.so.3", "libcrypto.so.3"},
@@ -25,70 +25,70 @@ func libraries() []take {
 		"libzstd1": {"libzstd.so.1"}, "zlib1g": {"libz.so.1"},
 	} {
 		for _, name := range names {
-			all = append(all, take{pkg: pkg, path: "usr/lib/%s/" + name})
+			all = append(all, packageFile{pkg: pkg, path: "usr/lib/%s/" + name})
 		}
 	}
 	return all
 }
 
-// firmware of the radios of Raspberry Pis. The driver asks for each file with the board's name
+// wifiFirmwareFiles of the radios of Raspberry Pis. The driver asks for each file with the board's name
 // in it, then without. Debian has none for the chip 43430b0, which some Zero 2 W have.
-func firmware() []take {
+func wifiFirmwareFiles() []packageFile {
 	const pkg = "firmware-brcm80211"
-	all := []take{
+	all := []packageFile{
 		{pkg: "raspi-firmware", path: "usr/lib/firmware/brcm/brcmfmac43456-sdio.*"},
 		{pkg: "raspi-firmware", path: "usr/lib/firmware/brcm/brcmfmac43455-sdio.txt"}, // for boards that the other package does not know yet
 	}
 	for _, chip := range []string{"43430", "43455"} {
 		for _, ext := range []string{"bin", "clm_blob", "raspberrypi,*.txt"} {
-			all = append(all, take{pkg: pkg, path: "usr/lib/firmware/brcm/brcmfmac" + chip + "-sdio." + ext})
+			all = append(all, packageFile{pkg: pkg, path: "usr/lib/firmware/brcm/brcmfmac" + chip + "-sdio." + ext})
 		}
 	}
 	return all
 }
 
-// wanted is all that goes into an image for Wi-Fi.
-func wanted(arch string) []take {
-	all := append(libraries(),
-		take{pkg: "wpasupplicant", path: "usr/sbin/wpa_supplicant"},
-		take{pkg: "hostapd", path: "usr/sbin/hostapd"},
-		take{pkg: "wireless-regdb", path: "usr/lib/firmware/regulatory.db-upstream", as: "usr/lib/firmware/regulatory.db"},
-		take{pkg: "wireless-regdb", path: "usr/lib/firmware/regulatory.db.p7s-upstream", as: "usr/lib/firmware/regulatory.db.p7s"},
-		take{pkg: "libc6", path: "usr/lib/%s/" + loader(arch), as: loaderPath(arch)},
+// wifiFiles is all that goes into an image for Wi-Fi.
+func wifiFiles(arch string) []packageFile {
+	all := append(sharedLibraryFiles(),
+		packageFile{pkg: "wpasupplicant", path: "usr/sbin/wpa_supplicant"},
+		packageFile{pkg: "hostapd", path: "usr/sbin/hostapd"},
+		packageFile{pkg: "wireless-regdb", path: "usr/lib/firmware/regulatory.db-upstream", destPath: "usr/lib/firmware/regulatory.db"},
+		packageFile{pkg: "wireless-regdb", path: "usr/lib/firmware/regulatory.db.p7s-upstream", destPath: "usr/lib/firmware/regulatory.db.p7s"},
+		packageFile{pkg: "libc6", path: "usr/lib/%s/" + dynamicLinkerName(arch), destPath: dynamicLinkerPath(arch)},
 	)
 	if arch == "arm64" {
-		all = append(all, firmware()...)
+		all = append(all, wifiFirmwareFiles()...)
 	}
 	return all
 }
 
-// triple is Debian's name for an architecture's folder of libraries.
-func triple(arch string) string {
+// multiarchTriplet is Debian's name for an architecture's folder of libraries.
+func multiarchTriplet(arch string) string {
 	if arch == "arm64" {
 		return "aarch64-linux-gnu"
 	}
 	return "x86_64-linux-gnu"
 }
 
-// loader is the program that starts those with libraries.
-func loader(arch string) string {
+// dynamicLinkerName is the program that starts those with libraries.
+func dynamicLinkerName(arch string) string {
 	if arch == "arm64" {
 		return "ld-linux-aarch64.so.1"
 	}
 	return "ld-linux-x86-64.so.2"
 }
 
-// loaderPath is where programs look for it.
-func loaderPath(arch string) string {
+// dynamicLinkerPath is where programs look for it.
+func dynamicLinkerPath(arch string) string {
 	if arch == "arm64" {
-		return "lib/" + loader(arch)
+		return "lib/" + dynamicLinkerName(arch)
 	}
-	return "lib64/" + loader(arch)
+	return "lib64/" + dynamicLinkerName(arch)
 }
 
-// packages are the names of those that hold what is wanted, each once.
-func packages(arch string) (names []string) {
-	for _, t := range wanted(arch) {
+// wifiPackageNames are the names of those that hold what is wanted, each once.
+func wifiPackageNames(arch string) (names []string) {
+	for _, t := range wifiFiles(arch) {
 		names = append(names, t.pkg)
 	}
 	slices.Sort(names)
@@ -98,9 +98,9 @@ func packages(arch string) (names []string) {
 // AddWifi puts into the root of an image what joins Wi-Fi networks and opens one:
 // wpa_supplicant and hostapd with their libraries, where their loader looks for them,
 // the rules of countries and, for Raspberry Pis, the radios' firmware.
-func (s *Store) AddWifi(ctx context.Context, arch, tree string) error {
-	names := packages(arch)
-	paths, err := s.Get(ctx, arch, names...)
+func (s *PackageStore) AddWifi(ctx context.Context, arch, tree string) error {
+	names := wifiPackageNames(arch)
+	paths, err := s.Fetch(ctx, arch, names...)
 	if err != nil {
 		return err
 	}
@@ -115,13 +115,13 @@ func (s *Store) AddWifi(ctx context.Context, arch, tree string) error {
 		}
 	}
 	for _, name := range names {
-		doc := take{pkg: name, path: "usr/share/doc/" + name + "/copyright"}
-		if err := doc.into(stage, tree, ""); err != nil {
+		doc := packageFile{pkg: name, path: "usr/share/doc/" + name + "/copyright"}
+		if err := doc.copyInto(stage, tree, ""); err != nil {
 			return err
 		}
 	}
-	for _, t := range wanted(arch) {
-		if err := t.into(stage, tree, triple(arch)); err != nil {
+	for _, t := range wifiFiles(arch) {
+		if err := t.copyInto(stage, tree, multiarchTriplet(arch)); err != nil {
 			return err
 		}
 	}
@@ -129,9 +129,9 @@ func (s *Store) AddWifi(ctx context.Context, arch, tree string) error {
 	return os.Symlink("../usr/lib/firmware", filepath.Join(tree, "lib/firmware"))
 }
 
-// into copies what is taken from the unpacked packages into a tree.
-func (t take) into(stage, tree, triple string) error {
-	pattern := strings.ReplaceAll(t.path, "%s", triple)
+// copyInto copies what is taken from the unpacked packages into a tree.
+func (t packageFile) copyInto(stage, tree, triplet string) error {
+	pattern := strings.ReplaceAll(t.path, "%s", triplet)
 	root := os.DirFS(filepath.Join(stage, t.pkg))
 	found, err := fs.Glob(root, pattern)
 	if err != nil {
@@ -142,8 +142,8 @@ func (t take) into(stage, tree, triple string) error {
 	}
 	for _, name := range found {
 		to := name
-		if t.as != "" {
-			to = t.as
+		if t.destPath != "" {
+			to = t.destPath
 		}
 		if err := copyFile(filepath.Join(stage, t.pkg), name, filepath.Join(tree, to)); err != nil {
 			return err

@@ -10,7 +10,7 @@ import (
 )
 
 // Boxes take the number of a release for its time.
-func TestNumbersAreTimes(t *testing.T) {
+func TestCheckReleaseNumber_RequiresPlausibleTime(t *testing.T) {
 	now := time.Now()
 	commit, _, err := build.LastCommit(t.Context(), ".")
 	if err != nil {
@@ -19,7 +19,7 @@ func TestNumbersAreTimes(t *testing.T) {
 	for number, want := range map[uint64]bool{
 		2: false, commit - 1: false, commit: true, uint64(now.Unix()): true, uint64(now.Unix()) + 60: false, 1 << 63: false,
 	} {
-		if err := checkNumber(t.Context(), number, now); (err == nil) != want {
+		if err := checkReleaseNumber(t.Context(), number, now); (err == nil) != want {
 			t.Errorf("%d: %v, want it taken: %t", number, err, want)
 		}
 	}

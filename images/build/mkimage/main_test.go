@@ -16,7 +16,7 @@ import (
 	"redhen/images/build"
 )
 
-func keyFile(t *testing.T, key any) string {
+func writePrivateKeyFile(t *testing.T, key any) string {
 	t.Helper()
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
@@ -29,12 +29,12 @@ func keyFile(t *testing.T, key any) string {
 	return path
 }
 
-func TestKeysThatSign(t *testing.T) {
+func TestReadPrivateKey_AcceptsOnlyEd25519(t *testing.T) {
 	_, good, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := readKey(keyFile(t, good)); err != nil || !got.Equal(good) {
+	if got, err := readPrivateKey(writePrivateKeyFile(t, good)); err != nil || !got.Equal(good) {
 		t.Errorf("an Ed25519 key: %v", err)
 	}
 	other, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -45,15 +45,15 @@ func TestKeysThatSign(t *testing.T) {
 	if err := os.WriteFile(junk, []byte("no key"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, path := range []string{keyFile(t, other), junk, "/no/such/key"} {
-		if _, err := readKey(path); err == nil {
+	for _, path := range []string{writePrivateKeyFile(t, other), junk, "/no/such/key"} {
+		if _, err := readPrivateKey(path); err == nil {
 			t.Errorf("%s signs", path)
 		}
 	}
 }
 
 // The next key is trusted before it signs; what signs is no secret that lies about for that.
-func TestKeysThatAreTrusted(t *testing.T) {
+func TestTrustFlag_AcceptsOnlyPublicKeys(t *testing.T) {
 	next, signer, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -66,43 +66,43 @@ func TestKeysThatAreTrusted(t *testing.T) {
 	if err := os.WriteFile(public, pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	c, _, err := order(t.Context(), []string{"-trust", public, "-trust", public}, io.Discard)
-	if err != nil || len(c.Trust) != 2 || !c.Trust[0].Equal(next) {
-		t.Errorf("%d keys, %v", len(c.Trust), err)
+	c, _, err := parseFlags(t.Context(), []string{"-trust", public, "-trust", public}, io.Discard)
+	if err != nil || len(c.ExtraTrustedKeys) != 2 || !c.ExtraTrustedKeys[0].Equal(next) {
+		t.Errorf("%d keys, %v", len(c.ExtraTrustedKeys), err)
 	}
-	if _, _, err := order(t.Context(), []string{"-trust", keyFile(t, signer)}, io.Discard); err == nil || !strings.Contains(err.Error(), "want a PUBLIC KEY") {
+	if _, _, err := parseFlags(t.Context(), []string{"-trust", writePrivateKeyFile(t, signer)}, io.Discard); err == nil || !strings.Contains(err.Error(), "want a PUBLIC KEY") {
 		t.Errorf("a private key for a public one: %v", err)
 	}
-	if _, err := readKey(public); err == nil || !strings.Contains(err.Error(), "want a PRIVATE KEY") {
+	if _, err := readPrivateKey(public); err == nil || !strings.Contains(err.Error(), "want a PRIVATE KEY") {
 		t.Errorf("a public key signs: %v", err)
 	}
 }
 
 // Who publishes what nobody can update, or get, is told before people have it.
-func TestRemindersBeforeItIsPublic(t *testing.T) {
+func TestReleaseWarnings_ReportMissingKeyOrURL(t *testing.T) {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	trust := []ed25519.PublicKey{key.Public().(ed25519.PublicKey)}
 	for _, c := range []struct {
-		name string
-		made build.Config
-		want string
+		name   string
+		config build.Config
+		want   string
 	}{
 		{"an image", build.Config{}, "never be updated"},
-		{"an image that trusts somebody", build.Config{Trust: trust}, ""},
-		{"a release without an address", build.Config{Key: key}, "on this computer alone"},
-		{"a release", build.Config{Key: key, Address: "https://redhen.example/1.0/"}, ""},
+		{"an image that trusts somebody", build.Config{ExtraTrustedKeys: trust}, ""},
+		{"a release without an address", build.Config{SigningKey: key}, "on this computer alone"},
+		{"a release", build.Config{SigningKey: key, DownloadURL: "https://redhen.example/1.0/"}, ""},
 	} {
-		got := strings.Join(reminders(c.made), "\n")
+		got := strings.Join(releaseWarnings(c.config), "\n")
 		if !strings.Contains(got, c.want) || (c.want == "") != (got == "") || strings.Contains(got, "\n") {
 			t.Errorf("%s: %q, want %q alone", c.name, got, c.want)
 		}
 	}
 }
 
-func TestNothingIsBakedForNonsense(t *testing.T) {
+func TestRun_RejectsInvalidArguments(t *testing.T) {
 	for _, args := range [][]string{{"-boards", "toaster"}, {"-key", "/no/such/key"}, {"-nonsense"}, {"-number", "many"}, {"-number", "2"}, {"-url", "redhen.example"}} {
 		if err := run(t.Context(), append(args, "-out", t.TempDir()), io.Discard, io.Discard); err == nil {
 			t.Errorf("%q: done", args)

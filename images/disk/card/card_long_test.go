@@ -13,12 +13,12 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestLinuxReadsTheFAT asks tools that have nothing in common with ours.
-func TestLinuxReadsTheFAT(t *testing.T) {
-	mcopy := testtier.Tool(t, "mcopy")
-	f := image(t, many())
+// TestMakeFAT_IsReadableByMtools asks tools that have nothing in common with ours.
+func TestMakeFAT_IsReadableByMtools(t *testing.T) {
+	mcopy := testtier.RequireTool(t, "mcopy")
+	f := newTestImage(t, sampleFiles())
 	at := fmt.Sprintf("%s@@%d", f.Name(), int64(layout.BootStart))
-	for name, want := range many() {
+	for name, want := range sampleFiles() {
 		cmd := exec.Command(mcopy, "-n", "-i", at, "::"+name, "-")
 		cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8")
 		got, err := cmd.Output()

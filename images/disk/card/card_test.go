@@ -19,11 +19,11 @@ import (
 	"redhen/provision/testtier"
 )
 
-// day is when the files of tests were made.
-var day = time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)
+// testModTime is when the files of tests were made.
+var testModTime = time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)
 
-// image is a file with our partition table and a FAT with files.
-func image(t *testing.T, files map[string][]byte) *os.File {
+// newTestImage is a file with our partition table and a FAT with files.
+func newTestImage(t *testing.T, files map[string][]byte) *os.File {
 	t.Helper()
 	f, err := os.Create(filepath.Join(t.TempDir(), "image"))
 	if err != nil {
@@ -33,16 +33,16 @@ func image(t *testing.T, files map[string][]byte) *os.File {
 	if err := f.Truncate(layout.ImageSize); err != nil {
 		t.Fatal(err)
 	}
-	if err := layout.WriteTable(f, layout.ARM64, layout.ImageSize); err != nil {
+	if err := layout.WritePartitionTable(f, layout.ARM64, layout.ImageSize); err != nil {
 		t.Fatal(err)
 	}
-	if err := MakeFAT(f, layout.Part(layout.BootPart), files, day); err != nil {
+	if err := MakeFAT(f, layout.PartitionExtent(layout.BootPartition), files, testModTime); err != nil {
 		t.Fatal(err)
 	}
 	return f
 }
 
-func open(t *testing.T, f *os.File) *FAT {
+func mustOpenFAT(t *testing.T, f *os.File) *FATPartition {
 	t.Helper()
 	fat, err := OpenFAT(f)
 	if err != nil {
@@ -51,8 +51,8 @@ func open(t *testing.T, f *os.File) *FAT {
 	return fat
 }
 
-// many is a card with files of all kinds.
-func many() map[string][]byte {
+// sampleFiles is a card with files of all kinds.
+func sampleFiles() map[string][]byte {
 	files := map[string][]byte{
 		"redhen/a/vmlinuz":             bytes.Repeat([]byte("kernel"), 1<<20),
 		"loader/entries/redhen-a.conf": []byte("title redhen\n"),
@@ -68,44 +68,44 @@ func many() map[string][]byte {
 	return files
 }
 
-func TestFilesAreReadBackFromTheCard(t *testing.T) {
-	f := image(t, many())
-	fat := open(t, f)
-	for name, b := range many() {
-		if got, err := fat.Get(name); err != nil || !bytes.Equal(got, b) {
+func TestMakeFAT_FilesReadBack(t *testing.T) {
+	f := newTestImage(t, sampleFiles())
+	fat := mustOpenFAT(t, f)
+	for name, b := range sampleFiles() {
+		if got, err := fat.ReadFile(name); err != nil || !bytes.Equal(got, b) {
 			t.Errorf("%s: %d bytes, %v; want %d", name, len(got), err, len(b))
 		}
 	}
 	checkFAT(t, f)
 }
 
-func TestShortNamesAreWhatOldFirmwareLooksFor(t *testing.T) {
-	d := &folder{}
+func TestFileNode_GeneratesShortNames(t *testing.T) {
+	d := &fileNode{}
 	for _, c := range []struct{ name, want string }{
 		{"bootcode.bin", "BOOTCODEBIN"}, {"start4.elf", "START4  ELF"}, {"vmlinuz", "VMLINUZ    "},
 		{"bcm2710-rpi-3-b.dtb", "BCM271~1DTB"}, {"bcm2710-rpi-3-b-plus.dtb", "BCM271~2DTB"}, {"größe.txt", "GRE~1   TXT"},
 	} {
-		if err := d.add(c.name, []byte("x")); err != nil {
+		if err := d.addFile(c.name, []byte("x")); err != nil {
 			t.Fatal(err)
 		}
-		if got := string(d.entries[len(d.entries)-1].short[:]); got != c.want {
+		if got := string(d.children[len(d.children)-1].shortName[:]); got != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
 }
 
-func TestBadTreesAreRefused(t *testing.T) {
+func TestMakeFAT_RejectsInvalidTrees(t *testing.T) {
 	for _, files := range []map[string][]byte{
 		{"": nil}, {"/etc/passwd": nil}, {"../x": nil}, {"a//b": nil},
 		{"A": []byte("1"), "a": []byte("2")}, {"a": []byte("1"), "a/b": []byte("2")},
-		{"large": make([]byte, MaxFile+1)},
-		{"1": make([]byte, MaxFile), "2": make([]byte, MaxFile)}, // more than there is room
+		{"large": make([]byte, MaxFileSize+1)},
+		{"1": make([]byte, MaxFileSize), "2": make([]byte, MaxFileSize)}, // more than there is room
 	} {
 		f, err := os.Create(filepath.Join(t.TempDir(), "fat"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := MakeFAT(f, layout.Part(layout.BootPart), files, day); err == nil {
+		if err := MakeFAT(f, layout.PartitionExtent(layout.BootPartition), files, testModTime); err == nil {
 			t.Errorf("%d files of a bad tree were put on a FAT", len(files))
 		}
 		f.Close()
@@ -118,8 +118,8 @@ func checkFAT(t *testing.T, f *os.File) {
 	if !testtier.Long {
 		return // the default tier needs no other programs
 	}
-	fsck := testtier.Tool(t, "fsck.fat")
-	x := layout.Part(layout.BootPart)
+	fsck := testtier.RequireTool(t, "fsck.fat")
+	x := layout.PartitionExtent(layout.BootPartition)
 	part := filepath.Join(t.TempDir(), "fat")
 	w, err := os.Create(part)
 	if err != nil {
@@ -134,14 +134,14 @@ func checkFAT(t *testing.T, f *os.File) {
 	}
 }
 
-func TestPutReplaces(t *testing.T) {
-	f := image(t, many())
-	fat := open(t, f)
+func TestWriteFile_ReplacesContent(t *testing.T) {
+	f := newTestImage(t, sampleFiles())
+	fat := mustOpenFAT(t, f)
 	for _, text := range []string{"a longer text than the next one", "short"} {
-		if err := fat.Put("redhen.toml", []byte(text)); err != nil {
+		if err := fat.WriteFile("redhen.toml", []byte(text)); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := fat.Get("redhen.toml"); err != nil || string(got) != text {
+		if got, err := fat.ReadFile("redhen.toml"); err != nil || string(got) != text {
 			t.Errorf("got %q, %v; want %q", got, err, text)
 		}
 	}
@@ -150,45 +150,45 @@ func TestPutReplaces(t *testing.T) {
 
 // Rule: settings of every length are read back as they were written, also where longer ones
 // lay before.
-func TestSettingsOfEveryLength(t *testing.T) {
-	f := image(t, map[string][]byte{layout.SettingsTxt: bytes.Repeat([]byte("old settings\n"), 1000)})
+func TestWriteSettingsFile_HandlesEveryLength(t *testing.T) {
+	f := newTestImage(t, map[string][]byte{layout.SettingsFile: bytes.Repeat([]byte("old settings\n"), 1000)})
 	text := bytes.Repeat([]byte("house = \"Hill Farm\"\n"), 205)
 	step := 1
 	if !testtier.Night {
 		step = 61
 	}
 	for n := 1; n <= 4096; n += step {
-		if err := putSettings(f, text[:n]); err != nil {
+		if err := writeSettingsFile(f, text[:n]); err != nil {
 			t.Fatalf("settings of %d bytes: %v", n, err)
 		}
 	}
 	checkFAT(t, f)
 }
 
-func TestGetSaysWhatIsMissing(t *testing.T) {
-	fat := open(t, image(t, nil))
+func TestReadFile_ReportsMissingFile(t *testing.T) {
+	fat := mustOpenFAT(t, newTestImage(t, nil))
 	for _, name := range []string{"nothing.txt", "no/folder/nothing.txt"} {
-		if _, err := fat.Get(name); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := fat.ReadFile(name); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: %v, want fs.ErrNotExist", name, err)
 		}
 	}
 }
 
-func TestBadNamesAreRefused(t *testing.T) {
-	fat := open(t, image(t, nil))
+func TestWriteFile_RejectsInvalidNames(t *testing.T) {
+	fat := mustOpenFAT(t, newTestImage(t, nil))
 	for _, name := range []string{"", ".", "/etc/passwd", "../x", "a//b"} {
-		if err := fat.Put(name, []byte("x")); !errors.Is(err, fs.ErrInvalid) {
+		if err := fat.WriteFile(name, []byte("x")); !errors.Is(err, fs.ErrInvalid) {
 			t.Errorf("%q: %v, want fs.ErrInvalid", name, err)
 		}
 	}
 }
 
-func TestFATIsTheSameEachTime(t *testing.T) {
+func TestMakeFAT_IsReproducible(t *testing.T) {
 	var sums [2][32]byte
 	for i := range sums {
-		x := layout.Part(layout.BootPart)
+		x := layout.PartitionExtent(layout.BootPartition)
 		h := sha256.New()
-		if _, err := io.Copy(h, io.NewSectionReader(image(t, many()), x.Start, x.Size)); err != nil {
+		if _, err := io.Copy(h, io.NewSectionReader(newTestImage(t, sampleFiles()), x.Start, x.Size)); err != nil {
 			t.Fatal(err)
 		}
 		copy(sums[i][:], h.Sum(nil))
@@ -199,16 +199,16 @@ func TestFATIsTheSameEachTime(t *testing.T) {
 }
 
 func TestSeedIsReadAsItWasMeant(t *testing.T) {
-	f := image(t, many())
-	want := seed.Seed{House: "Mill Lane", Box: "mill", Keeper: "anna", Wifi: []seed.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
-	if err := Seed(f, want); err != nil {
+	f := newTestImage(t, sampleFiles())
+	want := seed.Seed{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", Wifi: []seed.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
+	if err := WriteSettings(f, want); err != nil {
 		t.Fatal(err)
 	}
-	b, err := open(t, f).Get(layout.SettingsTxt)
+	b, err := mustOpenFAT(t, f).ReadFile(layout.SettingsFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, problems := seed.ParseRedhen(b); !got.Equal(want) || len(problems) > 0 {
+	if got, problems := seed.ParseRedhenTOML(b); !got.Equal(want) || len(problems) > 0 {
 		t.Errorf("got %+v with %v, want %+v", got, problems, want)
 	}
 	checkFAT(t, f)
@@ -223,13 +223,13 @@ func TestSeedIsPutOnOurCardsOnly(t *testing.T) {
 	if err := f.Truncate(layout.ImageSize); err != nil {
 		t.Fatal(err)
 	}
-	if err := Seed(f, seed.Seed{House: "Mill Lane"}); !errors.Is(err, layout.ErrNotOurs) {
+	if err := WriteSettings(f, seed.Seed{HouseName: "Mill Lane"}); !errors.Is(err, layout.ErrNotRedhenCard) {
 		t.Errorf("somebody's card: %v, want ErrNotOurs", err)
 	}
 }
 
-// source makes an image that is not the same anywhere.
-func source(size int) *bytes.Reader {
+// patternImage makes an image that is not the same anywhere.
+func patternImage(size int) *bytes.Reader {
 	b := make([]byte, size)
 	for i := range b {
 		b[i] = byte(i>>16) ^ byte(i*7)
@@ -237,7 +237,7 @@ func source(size int) *bytes.Reader {
 	return bytes.NewReader(b)
 }
 
-func TestWriteToAFile(t *testing.T) {
+func TestWriteImage_WritesFileAndReportsProgress(t *testing.T) {
 	target, err := os.Create(filepath.Join(t.TempDir(), "card"))
 	if err != nil {
 		t.Fatal(err)
@@ -246,10 +246,10 @@ func TestWriteToAFile(t *testing.T) {
 	if _, err := target.Write(bytes.Repeat([]byte("old"), 9<<20)); err != nil {
 		t.Fatal(err)
 	}
-	const size = 2*piece + 12345
-	img := source(size)
-	last := map[Stage]int64{}
-	err = Write(t.Context(), target, img, size, func(s Stage, done, all int64) {
+	const size = 2*ioBlockSize + 12345
+	img := patternImage(size)
+	last := map[WriteStage]int64{}
+	err = WriteImage(t.Context(), target, img, size, func(s WriteStage, done, all int64) {
 		if done <= last[s] || all != size {
 			t.Errorf("%s: %d of %d after %d", s, done, all, last[s])
 		}
@@ -258,7 +258,7 @@ func TestWriteToAFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if last[Writing] != size || last[Reading] != size {
+	if last[StageWriting] != size || last[StageVerifying] != size {
 		t.Errorf("told %v, want %d of both", last, size)
 	}
 	got, err := os.ReadFile(target.Name())
@@ -271,39 +271,39 @@ func TestWriteToAFile(t *testing.T) {
 	}
 }
 
-func TestWriteStopsWhenAsked(t *testing.T) {
+func TestWriteImage_StopsOnCancel(t *testing.T) {
 	target, err := os.Create(filepath.Join(t.TempDir(), "card"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer target.Close()
-	ctx, end := context.WithCancel(t.Context())
-	const size = 4 * piece
-	err = Write(ctx, target, source(size), size, func(Stage, int64, int64) { end() })
+	ctx, cancel := context.WithCancel(t.Context())
+	const size = 4 * ioBlockSize
+	err = WriteImage(ctx, target, patternImage(size), size, func(WriteStage, int64, int64) { cancel() })
 	if !errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v, want context.Canceled", err)
 	}
-	head := make([]byte, piece)
-	if _, err := target.ReadAt(head, 0); err != nil || !bytes.Equal(head, make([]byte, piece)) {
+	head := make([]byte, ioBlockSize)
+	if _, err := target.ReadAt(head, 0); err != nil || !bytes.Equal(head, make([]byte, ioBlockSize)) {
 		t.Error("a card that was written in part starts")
 	}
 }
 
-func TestAnImageThatEndsEarlyIsRefused(t *testing.T) {
+func TestWriteImage_RejectsTruncatedImage(t *testing.T) {
 	target, err := os.Create(filepath.Join(t.TempDir(), "card"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer target.Close()
-	if err := Write(t.Context(), target, source(piece), 2*piece, nil); !errors.Is(err, io.ErrUnexpectedEOF) {
+	if err := WriteImage(t.Context(), target, patternImage(ioBlockSize), 2*ioBlockSize, nil); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("got %v, want io.ErrUnexpectedEOF", err)
 	}
 }
 
-// liar is an image that is another one when it is read again.
-type liar struct{ reads int }
+// changingImage is an image that is another one when it is read again.
+type changingImage struct{ reads int }
 
-func (l *liar) ReadAt(b []byte, _ int64) (int, error) {
+func (l *changingImage) ReadAt(b []byte, _ int64) (int, error) {
 	l.reads++
 	for i := range b {
 		b[i] = byte(l.reads)
@@ -311,13 +311,13 @@ func (l *liar) ReadAt(b []byte, _ int64) (int, error) {
 	return len(b), nil
 }
 
-func TestReadingBackFindsADifference(t *testing.T) {
+func TestWriteImage_DetectsReadBackMismatch(t *testing.T) {
 	target, err := os.Create(filepath.Join(t.TempDir(), "card"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer target.Close()
-	if err := Write(t.Context(), target, &liar{}, piece, nil); !errors.Is(err, ErrDiffers) {
+	if err := WriteImage(t.Context(), target, &changingImage{}, ioBlockSize, nil); !errors.Is(err, ErrReadBackMismatch) {
 		t.Errorf("got %v, want ErrDiffers", err)
 	}
 }

@@ -19,33 +19,33 @@ import (
 	"redhen/provision/seed"
 )
 
-// label is the name under which a computer shows the card.
-const label = "REDHEN"
+// volumeLabel is the name under which a computer shows the card.
+const volumeLabel = "REDHEN"
 
-// MaxFile bounds a file on the FAT, in bytes.
-const MaxFile = 96 << 20
+// MaxFileSize bounds a file on the FAT, in bytes.
+const MaxFileSize = 96 << 20
 
-// FAT is the FAT32 partition of an image or a card, as MakeFAT made it. One caller at a time.
-type FAT struct{ fs filesystem.FileSystem }
+// FATPartition is the FAT32 partition of an image or a card, as MakeFAT made it. One caller at a time.
+type FATPartition struct{ fs filesystem.FileSystem }
 
-// OpenFAT opens the FAT of an image or a card. The error is layout.ErrNotOurs for
+// OpenFAT opens the FAT of an image or a card. The error is layout.ErrNotRedhenCard for
 // anything else.
-func OpenFAT(f *os.File) (*FAT, error) {
-	if _, err := layout.FindData(f); err != nil {
+func OpenFAT(f *os.File) (*FATPartition, error) {
+	if _, err := layout.FindDataPartition(f); err != nil {
 		return nil, err
 	}
-	x := layout.Part(layout.BootPart)
-	there, err := fat32.Read(layout.Storage(f), x.Size, x.Start, layout.Sector)
+	x := layout.PartitionExtent(layout.BootPartition)
+	fsys, err := fat32.Read(layout.DiskfsStorage(f), x.Size, x.Start, layout.SectorSize)
 	if err != nil {
 		return nil, fmt.Errorf("open FAT: %w", err)
 	}
-	return &FAT{there}, nil
+	return &FATPartition{fsys}, nil
 }
 
-// Put writes a file, whether it exists or not. Names are as fs.ValidPath wants them;
+// WriteFile writes a file, whether it exists or not. Names are as fs.ValidPath wants them;
 // the folder is there, and content is not empty.
-func (t *FAT) Put(name string, content []byte) error {
-	if !fs.ValidPath(name) || name == "." || len(content) == 0 || len(content) > MaxFile {
+func (t *FATPartition) WriteFile(name string, content []byte) error {
+	if !fs.ValidPath(name) || name == "." || len(content) == 0 || len(content) > MaxFileSize {
 		return fmt.Errorf("put %q of %d bytes on FAT: %w", name, len(content), fs.ErrInvalid)
 	}
 	f, err := t.fs.OpenFile(name, os.O_CREATE|os.O_RDWR|os.O_TRUNC)
@@ -59,8 +59,8 @@ func (t *FAT) Put(name string, content []byte) error {
 	return nil
 }
 
-// Get returns a file. The error is fs.ErrNotExist when there is none.
-func (t *FAT) Get(name string) ([]byte, error) {
+// ReadFile returns a file. The error is fs.ErrNotExist when there is none.
+func (t *FATPartition) ReadFile(name string) ([]byte, error) {
 	entries, err := t.fs.ReadDir(path.Dir(name))
 	if err != nil {
 		return nil, fmt.Errorf("get %s from FAT: %w: %w", name, fs.ErrNotExist, err)
@@ -73,18 +73,18 @@ func (t *FAT) Get(name string) ([]byte, error) {
 		if err != nil {
 			return nil, fmt.Errorf("get %s from FAT: %w", name, err)
 		}
-		return t.read(name, st.Size())
+		return t.readExactly(name, st.Size())
 	}
 	return nil, fmt.Errorf("get %s from FAT: %w", name, fs.ErrNotExist)
 }
 
-// read returns the size bytes of a file. go-diskfs tells no end of its own: it reads on to the
+// readExactly returns the size bytes of a file. go-diskfs tells no end of its own: it reads on to the
 // end of the last cluster, where older files have left theirs.
-func (t *FAT) read(name string, size int64) ([]byte, error) {
+func (t *FATPartition) readExactly(name string, size int64) ([]byte, error) {
 	if size == 0 {
 		return nil, nil
 	}
-	if size > MaxFile {
+	if size > MaxFileSize {
 		return nil, fmt.Errorf("get %s of %d bytes from FAT: %w", name, size, fs.ErrInvalid)
 	}
 	f, err := t.fs.OpenFile(name, os.O_RDONLY)
@@ -99,31 +99,31 @@ func (t *FAT) read(name string, size int64) ([]byte, error) {
 	return b, nil
 }
 
-// Seed puts settings on the FAT of an image, or of a card that was written, where the
+// WriteSettings puts settings on the FAT of an image, or of a card that was written, where the
 // box finds them at its start, and reads them back.
-func Seed(f *os.File, s seed.Seed) error { return putSettings(f, seed.Render(s)) }
+func WriteSettings(f *os.File, s seed.Seed) error { return writeSettingsFile(f, seed.EncodeTOML(s)) }
 
-func putSettings(f *os.File, want []byte) error {
+func writeSettingsFile(f *os.File, want []byte) error {
 	t, err := OpenFAT(f)
 	if err != nil {
 		return err
 	}
-	if err := t.Put(layout.SettingsTxt, want); err != nil {
+	if err := t.WriteFile(layout.SettingsFile, want); err != nil {
 		return err
 	}
 	if err := f.Sync(); err != nil {
 		return fmt.Errorf("put settings on the card: %w", err)
 	}
-	forget(f)
+	dropPageCache(f)
 	if t, err = OpenFAT(f); err != nil { // from the card, and not from what was in memory
 		return err
 	}
-	got, err := t.Get(layout.SettingsTxt)
+	got, err := t.ReadFile(layout.SettingsFile)
 	if err != nil {
 		return err
 	}
 	if !bytes.Equal(got, want) {
-		return fmt.Errorf("put settings on the card: %w", ErrDiffers)
+		return fmt.Errorf("put settings on the card: %w", ErrReadBackMismatch)
 	}
 	return nil
 }

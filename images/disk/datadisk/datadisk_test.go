@@ -17,36 +17,36 @@ import (
 	"redhen/images/layout"
 )
 
-// withSSD is a Raspberry Pi 4 whose USB port has an SSD that nobody uses.
-func withSSD(t *testing.T) (root fstest.MapFS, name string) {
+// piWithUnusedSSD is a Raspberry Pi 4 whose USB port has an SSD that nobody uses.
+func piWithUnusedSSD(t *testing.T) (root fstest.MapFS, name string) {
 	t.Helper()
-	root = boardtest.Tree("pi4")
+	root = boardtest.NewFS("pi4")
 	name = "sdz"
-	boardtest.Set(root, "sys/devices/platform/usb2/2-1/host0/block/sdz/size", "1953525168\n")
+	boardtest.SetFile(root, "sys/devices/platform/usb2/2-1/host0/block/sdz/size", "1953525168\n")
 	root["sys/block/sdz"] = &fstest.MapFile{Data: []byte("../devices/platform/usb2/2-1/host0/block/sdz"), Mode: fs.ModeSymlink | 0o777}
 	for file, content := range map[string]string{"ro": "0\n", "removable": "0\n", "queue/rotational": "0\n", "queue/logical_block_size": "512\n", "device/vendor": "SanDisk \n", "device/model": "Extreme 55AE    \n"} {
-		boardtest.Set(root, "sys/devices/platform/usb2/2-1/host0/block/sdz/"+file, content)
+		boardtest.SetFile(root, "sys/devices/platform/usb2/2-1/host0/block/sdz/"+file, content)
 	}
 	return root, name
 }
 
-func sentence(t *testing.T, err error) string {
+func refusalMessage(t *testing.T, err error) string {
 	t.Helper()
-	r, ok := errors.AsType[*flash.Refusal](err)
+	r, ok := errors.AsType[*flash.RefusedError](err)
 	if !ok {
 		t.Fatalf("%v, want a refusal", err)
 	}
 	if r.Code == "" {
-		t.Errorf("%q has no code", r.Sentence)
+		t.Errorf("%q has no code", r.Message)
 	}
-	return r.Sentence
+	return r.Message
 }
 
-func TestOnlyADiskThatLastsLongerAndIsNotInUseIsTaken(t *testing.T) {
-	root, name := withSSD(t)
-	b := &Box{Disks: root, Card: t.TempDir(), State: t.TempDir()}
-	want := []Target{{Device: "/dev/sdz", Name: "SanDisk Extreme 55AE", Words: "USB disk SanDisk Extreme 55AE, 931.5 GiB", Size: 1953525168 * 512}}
-	if diff := cmp.Diff(want, b.Targets()); diff != "" {
+func TestManager_RejectsUnsuitableDisks(t *testing.T) {
+	root, name := piWithUnusedSSD(t)
+	b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
+	want := []Candidate{{Device: "/dev/sdz", Name: "SanDisk Extreme 55AE", Description: "USB disk SanDisk Extreme 55AE, 931.5 GiB", Size: 1953525168 * 512}}
+	if diff := cmp.Diff(want, b.Candidates()); diff != "" {
 		t.Fatalf("targets, -want +got:\n%s", diff)
 	}
 	dir := "sys/devices/platform/usb2/2-1/host0/block/" + name
@@ -57,84 +57,84 @@ func TestOnlyADiskThatLastsLongerAndIsNotInUseIsTaken(t *testing.T) {
 		{"size", "1000000\n", "is too small"},
 		{"holders/dm-0", "", "is in use, at dm-0"},
 	} {
-		root, _ := withSSD(t)
-		boardtest.Set(root, dir+"/"+c.file, c.content)
-		b.Disks = root
-		_, err := b.Choose(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE")
-		if got := sentence(t, err); !strings.Contains(got, c.want) || !strings.Contains(got, "Nothing was changed") {
+		root, _ := piWithUnusedSSD(t)
+		boardtest.SetFile(root, dir+"/"+c.file, c.content)
+		b.RootFS = root
+		_, err := b.FormatAndAssign(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE")
+		if got := refusalMessage(t, err); !strings.Contains(got, c.want) || !strings.Contains(got, "Nothing was changed") {
 			t.Errorf("%s = %q: %s", c.file, c.content, got)
 		}
 	}
-	b.Disks, _ = withSSD(t)
-	if _, err := b.Choose(t.Context(), "/dev/sdq", "x"); !strings.Contains(sentence(t, err), "There is no disk /dev/sdq") {
+	b.RootFS, _ = piWithUnusedSSD(t)
+	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdq", "x"); !strings.Contains(refusalMessage(t, err), "There is no disk /dev/sdq") {
 		t.Error(err)
 	}
 }
 
-// TestADiskWithTheDataOfABoxIsKnown: nobody is offered to erase one as if it were empty.
-func TestADiskWithTheDataOfABoxIsKnown(t *testing.T) {
-	for label, want := range map[string]bool{"": false, "PARTNAME=photos\n": false, "DEVTYPE=partition\nPARTN=1\nPARTNAME=" + layout.DataLabel + "\n": true} {
-		root, name := withSSD(t)
+// TestCandidates_FlagsDiskWithDataPartition: nobody is offered to erase one as if it were empty.
+func TestCandidates_FlagsDiskWithDataPartition(t *testing.T) {
+	for label, want := range map[string]bool{"": false, "PARTNAME=photos\n": false, "DEVTYPE=partition\nPARTN=1\nPARTNAME=" + layout.DataPartitionLabel + "\n": true} {
+		root, name := piWithUnusedSSD(t)
 		part := "sys/devices/platform/usb2/2-1/host0/block/" + name + "/" + name + "1"
-		boardtest.Set(root, part+"/partition", "1\n")
-		boardtest.Set(root, part+"/uevent", label)
-		b := &Box{Disks: root, Card: t.TempDir(), State: t.TempDir()}
-		if all := b.Targets(); len(all) != 1 || all[0].Box != want {
+		boardtest.SetFile(root, part+"/partition", "1\n")
+		boardtest.SetFile(root, part+"/uevent", label)
+		b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
+		if all := b.Candidates(); len(all) != 1 || all[0].HasDataPartition != want {
 			t.Errorf("%q: %+v, want one with Box %t", label, all, want)
 		}
 	}
 }
 
-func TestADiskIsErasedOnlyWhenItsNameWasTyped(t *testing.T) {
-	root, _ := withSSD(t)
-	b := &Box{Disks: root, Card: t.TempDir(), State: t.TempDir()}
+func TestFormatAndAssign_RequiresTypedDiskName(t *testing.T) {
+	root, _ := piWithUnusedSSD(t)
+	b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
 	for _, typed := range []string{"", "yes", "SanDisk", "SanDisk Extreme 55AF"} {
-		_, err := b.Choose(t.Context(), "/dev/sdz", typed)
-		if got := sentence(t, err); !strings.Contains(got, "The name of that disk is “SanDisk Extreme 55AE”") {
+		_, err := b.FormatAndAssign(t.Context(), "/dev/sdz", typed)
+		if got := refusalMessage(t, err); !strings.Contains(got, "The name of that disk is “SanDisk Extreme 55AE”") {
 			t.Errorf("%q: %s", typed, got)
 		}
 	}
 	// The name is right: the disk would be erased, if there were one.
-	if _, err := b.Choose(t.Context(), "/dev/sdz", " sandisk  extreme 55ae"); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", " sandisk  extreme 55ae"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("with its name: %v", err)
 	}
-	if err := (Order{Part: newGUID(), Words: "the disk"}).Write(b.Card); err != nil {
+	if err := (Assignment{PartitionID: newGUID(), DiskName: "the disk"}).Write(b.CardDataDir); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Choose(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE"); !strings.Contains(sentence(t, err), "keeps what it has on the disk already") {
+	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE"); !strings.Contains(refusalMessage(t, err), "keeps what it has on the disk already") {
 		t.Error(err)
 	}
 }
 
-func TestOrderIsReadBackOrNobodyKnows(t *testing.T) {
+func TestAssignment_RoundTripsAndRejectsGarbage(t *testing.T) {
 	dir := t.TempDir()
-	if _, ok, err := Read(dir); ok || err != nil {
+	if _, ok, err := ReadAssignment(dir); ok || err != nil {
 		t.Fatalf("without one: %t, %v", ok, err)
 	}
-	want := Order{Part: newGUID(), Words: "USB disk", Moved: true}
+	want := Assignment{PartitionID: newGUID(), DiskName: "USB disk", MoveComplete: true}
 	if err := want.Write(dir); err != nil {
 		t.Fatal(err)
 	}
-	if got, ok, err := Read(dir); got != want || !ok || err != nil {
+	if got, ok, err := ReadAssignment(dir); got != want || !ok || err != nil {
 		t.Fatalf("%+v, %t, %v", got, ok, err)
 	}
-	for _, garbage := range []string{"", "{}", "[]", "\x00\x01", strings.Repeat("{", maxOrder+1)} {
-		if err := os.WriteFile(filepath.Join(dir, orderName), []byte(garbage), 0o600); err != nil {
+	for _, garbage := range []string{"", "{}", "[]", "\x00\x01", strings.Repeat("{", maxAssignmentSize+1)} {
+		if err := os.WriteFile(filepath.Join(dir, assignmentFileName), []byte(garbage), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, ok, err := Read(dir); ok || err == nil {
+		if _, ok, err := ReadAssignment(dir); ok || err == nil {
 			t.Errorf("%.20q: taken for an order", garbage)
 		}
 	}
-	if err := Withdraw(dir); err != nil {
+	if err := RemoveAssignment(dir); err != nil {
 		t.Fatal(err)
 	}
-	if _, ok, err := Read(dir); ok || err != nil {
+	if _, ok, err := ReadAssignment(dir); ok || err != nil {
 		t.Errorf("withdrawn: %t, %v", ok, err)
 	}
 }
 
-func TestTheDiskIsFoundByItsTable(t *testing.T) {
+func TestFindPartition_MatchesPartitionGUID(t *testing.T) {
 	root, dev := fstest.MapFS{"proc/self/mountinfo": {}}, t.TempDir()
 	var parts []string
 	for _, name := range []string{"sda", "sdb"} {
@@ -145,7 +145,7 @@ func TestTheDiskIsFoundByItsTable(t *testing.T) {
 		if err := f.Truncate(100 << 20); err != nil {
 			t.Fatal(err)
 		}
-		part, err := writeTable(f)
+		part, err := writePartitionTable(f)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -153,23 +153,23 @@ func TestTheDiskIsFoundByItsTable(t *testing.T) {
 		parts = append(parts, part)
 		place := "sys/devices/usb1/host0/block/" + name
 		root["sys/block/"+name] = &fstest.MapFile{Data: []byte("../devices/usb1/host0/block/" + name), Mode: fs.ModeSymlink | 0o777}
-		boardtest.Set(root, place+"/size", "204800\n")
-		boardtest.Set(root, place+"/"+name+"1/partition", "1\n")
+		boardtest.SetFile(root, place+"/size", "204800\n")
+		boardtest.SetFile(root, place+"/"+name+"1/partition", "1\n")
 	}
 	for i, want := range []string{"sda1", "sdb1"} {
-		if got, err := Find(root, dev, strings.ToLower(parts[i])); err != nil || got != filepath.Join(dev, want) {
+		if got, err := FindPartition(root, dev, strings.ToLower(parts[i])); err != nil || got != filepath.Join(dev, want) {
 			t.Errorf("%s: %q, %v, want %s", parts[i], got, err, want)
 		}
 	}
-	if got, err := Find(root, dev, newGUID()); err == nil {
+	if got, err := FindPartition(root, dev, newGUID()); err == nil {
 		t.Errorf("an unknown partition is %s", got)
 	}
-	if got, err := Find(root, dev, layout.PartGUID(1)); err == nil {
+	if got, err := FindPartition(root, dev, layout.PartitionGUID(1)); err == nil {
 		t.Errorf("the card's is %s", got)
 	}
 }
 
-func TestCopyIsWholeOrNotThere(t *testing.T) {
+func TestCopyDir_IsAtomic(t *testing.T) {
 	from, to := filepath.Join(t.TempDir(), "redhen"), filepath.Join(t.TempDir(), "redhen")
 	then := time.Date(2025, 3, 1, 12, 0, 0, 0, time.UTC)
 	for name, content := range map[string]string{"box.key": "secret", "chunks/ab/cdef": strings.Repeat("x", 3<<20), "raftlog/empty": ""} {
@@ -187,24 +187,24 @@ func TestCopyIsWholeOrNotThere(t *testing.T) {
 	if err := os.MkdirAll(to+".part/old", 0o700); err != nil { // a copying that was cut off
 		t.Fatal(err)
 	}
-	amount, err := Amount(from)
+	amount, err := DirSize(from)
 	if err != nil || amount != 6+3<<20 {
 		t.Errorf("%d bytes, %v", amount, err)
 	}
-	told := int64(0)
-	if err := Copy(from, to, func(n int64) { told = n }); err != nil {
+	reported := int64(0)
+	if err := CopyDir(from, to, func(n int64) { reported = n }); err != nil {
 		t.Fatal(err)
 	}
-	if told != amount {
-		t.Errorf("told of %d bytes, want %d", told, amount)
+	if reported != amount {
+		t.Errorf("told of %d bytes, want %d", reported, amount)
 	}
-	if diff := cmp.Diff(tree(t, from), tree(t, to)); diff != "" {
+	if diff := cmp.Diff(snapshotDir(t, from), snapshotDir(t, to)); diff != "" {
 		t.Errorf("the copy differs:\n%s", diff)
 	}
 	if err := os.Symlink("box.key", filepath.Join(from, "link")); err != nil {
 		t.Fatal(err)
 	}
-	if err := Copy(from, to, func(int64) {}); err == nil {
+	if err := CopyDir(from, to, func(int64) {}); err == nil {
 		t.Error("a link was copied")
 	}
 	if _, err := os.Stat(to); !errors.Is(err, fs.ErrNotExist) {
@@ -212,8 +212,8 @@ func TestCopyIsWholeOrNotThere(t *testing.T) {
 	}
 }
 
-// tree is what is in a folder: content, mode and time by name.
-func tree(t *testing.T, dir string) map[string]string {
+// snapshotDir is what is in a folder: content, mode and time by name.
+func snapshotDir(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

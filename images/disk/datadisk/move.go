@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// Amount is how many bytes the files below a folder have.
-func Amount(dir string) (bytes int64, err error) {
+// DirSize is how many bytes the files below a folder have.
+func DirSize(dir string) (bytes int64, err error) {
 	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
@@ -24,38 +24,38 @@ func Amount(dir string) (bytes int64, err error) {
 	return bytes, err
 }
 
-// Copy copies the folder from, with all that is in it, to a new folder to, and returns
+// CopyDir copies the folder from, with all that is in it, to a new folder to, and returns
 // when all of it is on the disk. What a copying that was cut off left is removed first;
 // to is there only once it is whole. tell hears how many bytes are copied. What another card
 // has gone on with since is never copied over.
-func Copy(from, to string, tell func(bytes int64)) error {
-	if _, err := os.Stat(to + takenUp); err == nil {
+func CopyDir(from, to string, progress func(bytes int64)) error {
+	if _, err := os.Stat(to + adoptedMarkerSuffix); err == nil {
 		return errors.New("copy data: another card has gone on with this disk")
 	}
-	part := to + ".part"
-	for _, left := range []string{part, to} {
-		if err := os.RemoveAll(left); err != nil {
+	tempDir := to + ".part"
+	for _, leftover := range []string{tempDir, to} {
+		if err := os.RemoveAll(leftover); err != nil {
 			return fmt.Errorf("copy data: %w", err)
 		}
 	}
-	c := copying{tell: tell, buf: make([]byte, 1<<20)}
-	if err := c.folder(from, part); err != nil {
+	c := dirCopier{progress: progress, buf: make([]byte, 1<<20)}
+	if err := c.copyDir(from, tempDir); err != nil {
 		return fmt.Errorf("copy data: %w", err)
 	}
-	if err := os.Rename(part, to); err != nil {
+	if err := os.Rename(tempDir, to); err != nil {
 		return fmt.Errorf("copy data: %w", err)
 	}
 	return syncDir(filepath.Dir(to))
 }
 
-type copying struct {
-	done int64
-	tell func(int64)
-	buf  []byte
+type dirCopier struct {
+	bytesCopied int64
+	progress    func(int64)
+	buf         []byte
 }
 
-// folder copies files and folders. Sockets stay behind: they are made at each start.
-func (c *copying) folder(from, to string) error {
+// copyDir copies files and folders. Sockets stay behind: they are made at each start.
+func (c *dirCopier) copyDir(from, to string) error {
 	st, err := os.Stat(from)
 	if err != nil {
 		return err
@@ -68,13 +68,13 @@ func (c *copying) folder(from, to string) error {
 		return err
 	}
 	for _, e := range entries {
-		switch here, there := filepath.Join(from, e.Name()), filepath.Join(to, e.Name()); {
+		switch src, dst := filepath.Join(from, e.Name()), filepath.Join(to, e.Name()); {
 		case e.IsDir():
-			err = c.folder(here, there)
+			err = c.copyDir(src, dst)
 		case e.Type().IsRegular():
-			err = c.file(here, there)
+			err = c.copyFile(src, dst)
 		case e.Type()&fs.ModeSocket == 0:
-			err = fmt.Errorf("%s is neither a file nor a folder", here)
+			err = fmt.Errorf("%s is neither a file nor a folder", src)
 		}
 		if err != nil {
 			return err
@@ -86,7 +86,7 @@ func (c *copying) folder(from, to string) error {
 	return syncDir(to)
 }
 
-func (c *copying) file(from, to string) error {
+func (c *dirCopier) copyFile(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {
 		return err
@@ -100,19 +100,19 @@ func (c *copying) file(from, to string) error {
 	if err != nil {
 		return err
 	}
-	n, err := io.CopyBuffer(struct{ io.Writer }{out}, c.told(in), c.buf)
+	n, err := io.CopyBuffer(struct{ io.Writer }{out}, c.progressReader(in), c.buf)
 	if err == nil && n != st.Size() {
 		err = fmt.Errorf("%s has %d bytes, and %d were read", from, st.Size(), n)
 	}
 	return errors.Join(err, out.Sync(), out.Close(), os.Chtimes(to, st.ModTime(), st.ModTime()))
 }
 
-// told reads and tells how much.
-func (c *copying) told(r io.Reader) io.Reader {
+// progressReader reads and tells how much.
+func (c *dirCopier) progressReader(r io.Reader) io.Reader {
 	return readerFunc(func(b []byte) (int, error) {
 		n, err := r.Read(b)
-		c.done += int64(n)
-		c.tell(c.done)
+		c.bytesCopied += int64(n)
+		c.progress(c.bytesCopied)
 		return n, err
 	})
 }

@@ -17,22 +17,22 @@ import (
 // files. Removing them only unlinks them, so they are overwritten.
 
 const (
-	wipedFile = "wiped"  // on the card, once WipeFreeSpace has finished
-	fillDir   = "wiping" // the files with which it fills the card
-	fillBlock = 4 << 20
-	fillFile  = 256 << 20
+	wipeDoneMarkerName = "wiped"  // on the card, once WipeFreeSpace has finished
+	fillDirName        = "wiping" // the files with which it fills the card
+	fillBlockSize      = 4 << 20
+	fillFileSize       = 256 << 20
 )
 
-// RemoveState removes a state directory that was moved. It first overwrites the small files at its
+// EraseStateDir removes a state directory that was moved. It first overwrites the small files at its
 // top, which include the keys. WipeFreeSpace takes care of the rest.
-func RemoveState(state string) error {
+func EraseStateDir(state string) error {
 	entries, err := os.ReadDir(state)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	for _, e := range entries {
-		if info, failed := e.Info(); failed == nil && info.Mode().IsRegular() && info.Size() <= fillBlock {
-			err = errors.Join(err, overwrite(filepath.Join(state, e.Name()), info.Size()))
+		if info, statErr := e.Info(); statErr == nil && info.Mode().IsRegular() && info.Size() <= fillBlockSize {
+			err = errors.Join(err, overwriteWithZeros(filepath.Join(state, e.Name()), info.Size()))
 		}
 	}
 	if err != nil { // a box whose card is worn out must still start
@@ -41,7 +41,7 @@ func RemoveState(state string) error {
 	return os.RemoveAll(state)
 }
 
-func overwrite(path string, size int64) error {
+func overwriteWithZeros(path string, size int64) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
@@ -53,14 +53,14 @@ func overwrite(path string, size int64) error {
 // WipeFreeSpace overwrites all free blocks of the file system at card with zeros, once. That may
 // take hours. After a restart it goes on where it was.
 func WipeFreeSpace(card string) error {
-	done, dir := filepath.Join(card, wipedFile), filepath.Join(card, fillDir)
+	done, dir := filepath.Join(card, wipeDoneMarkerName), filepath.Join(card, fillDirName)
 	if _, err := os.Stat(done); err == nil {
 		return nil
 	}
 	syscall.Sync() // ext4 hands out the blocks of removed files only after that
 	err := os.MkdirAll(dir, 0o700)
 	for n := 0; err == nil; n++ {
-		err = fill(filepath.Join(dir, strconv.Itoa(n)))
+		err = fillWithZeros(filepath.Join(dir, strconv.Itoa(n)))
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		err = nil
@@ -71,15 +71,15 @@ func WipeFreeSpace(card string) error {
 	return atomicfile.Replace(done, nil)
 }
 
-// fill extends a file with zeros to fillFile bytes.
-func fill(path string) error {
+// fillWithZeros extends a file with zeros to fillFileSize bytes.
+func fillWithZeros(path string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	size, err := f.Seek(0, io.SeekEnd)
-	for zeros := make([]byte, fillBlock); err == nil && size < fillFile; size += fillBlock {
+	for zeros := make([]byte, fillBlockSize); err == nil && size < fillFileSize; size += fillBlockSize {
 		_, err = f.Write(zeros)
 		err = errors.Join(err, f.Sync()) // also the last, partial block; and little memory waits for the card
 	}

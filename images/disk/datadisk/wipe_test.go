@@ -27,7 +27,7 @@ func TestWipe_LeavesNothingOnTheCard(t *testing.T) {
 		}
 	}
 	// after mounts the card for a step, and reports whether the key and the photo can then be read on it.
-	after := func(step func()) (key, photo bool) {
+	readableAfter := func(step func()) (key, photo bool) {
 		t.Helper()
 		run("mount", "-o", "loop", image, card)
 		func() {
@@ -39,15 +39,15 @@ func TestWipe_LeavesNothingOnTheCard(t *testing.T) {
 		return bytes.Contains(raw, []byte("SECRET KEY")), bytes.Contains(raw, []byte("SECRET PHOTO"))
 	}
 	run("mkfs.ext4", "-q", "-b", "4096", image, "64M")
-	after(func() {
+	readableAfter(func() {
 		check(os.MkdirAll(filepath.Join(state, "chunks"), 0o700))
 		check(os.WriteFile(filepath.Join(state, "key"), []byte("SECRET KEY"), 0o600))
 		check(os.WriteFile(filepath.Join(state, "chunks", "a"), bytes.Repeat([]byte("SECRET PHOTO"), 2<<20), 0o600))
 	})
-	if key, photo := after(func() { check(RemoveState(state)) }); key || !photo {
+	if key, photo := readableAfter(func() { check(EraseStateDir(state)) }); key || !photo {
 		t.Errorf("after the removal: key readable %t, photo readable %t", key, photo)
 	}
-	if key, photo := after(func() { check(WipeFreeSpace(card)) }); key || photo {
+	if key, photo := readableAfter(func() { check(WipeFreeSpace(card)) }); key || photo {
 		t.Errorf("after the wipe: key readable %t, photo readable %t", key, photo)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"redhen/provision/testtier"
 )
 
-func partition(t *testing.T, size int64) *os.File {
+func newTestPartition(t *testing.T, size int64) *os.File {
 	t.Helper()
 	f, err := os.Create(filepath.Join(t.TempDir(), "data"))
 	if err != nil {
@@ -24,105 +24,105 @@ func partition(t *testing.T, size int64) *os.File {
 	return f
 }
 
-func look(t *testing.T, f *os.File) State {
+func mustInspect(t *testing.T, f *os.File) PartitionState {
 	t.Helper()
-	s, err := Look(f)
+	s, err := Inspect(f)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
 
-// check asks the tool that people would ask.
-func check(t *testing.T, f *os.File) {
+// checkFileSystem asks the tool that people would ask.
+func checkFileSystem(t *testing.T, f *os.File) {
 	t.Helper()
 	if !testtier.Long {
 		return // the default tier needs no other programs
 	}
-	fsck := testtier.Tool(t, "e2fsck")
+	fsck := testtier.RequireTool(t, "e2fsck")
 	if out, err := exec.Command(fsck, "-fn", f.Name()).CombinedOutput(); err != nil {
 		t.Errorf("e2fsck: %v\n%s", err, out)
 	}
 }
 
-func TestMadeOnceAndClean(t *testing.T) {
-	for _, size := range []int64{layout.DataMin, 900<<20 + 12345, 3 << 30} {
-		f := partition(t, size)
-		if got := look(t, f); got != Fresh {
+func TestFormat_CreatesCleanFileSystem(t *testing.T) {
+	for _, size := range []int64{layout.MinDataSize, 900<<20 + 12345, 3 << 30} {
+		f := newTestPartition(t, size)
+		if got := mustInspect(t, f); got != StateUnformatted {
 			t.Fatalf("an empty partition is %d, want Fresh", got)
 		}
-		if err := Make(f, size); err != nil {
+		if err := Format(f, size); err != nil {
 			t.Fatal(err)
 		}
-		if got := look(t, f); got != Ready {
+		if got := mustInspect(t, f); got != StateReady {
 			t.Errorf("%d bytes: %d, want Ready", size, got)
 		}
-		check(t, f)
+		checkFileSystem(t, f)
 	}
 }
 
-func TestUsedCardIsMadeClean(t *testing.T) {
+func TestFormat_HandlesLeftoverData(t *testing.T) {
 	const size = 300 << 20
-	f := partition(t, size)
+	f := newTestPartition(t, size)
 	for at := int64(0); at < size; at += 1 << 20 {
 		if _, err := f.WriteAt(bytes.Repeat([]byte("leftover"), 1<<17), at); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := f.WriteAt(make([]byte, lookAt), 0); err != nil { // as writing an image does
+	if _, err := f.WriteAt(make([]byte, inspectSize), 0); err != nil { // as writing an image does
 		t.Fatal(err)
 	}
-	if err := Make(f, size); err != nil {
+	if err := Format(f, size); err != nil {
 		t.Fatal(err)
 	}
-	check(t, f)
+	checkFileSystem(t, f)
 }
 
-func TestACutMakingBeginsAgain(t *testing.T) {
-	f := partition(t, layout.DataMin)
-	if err := Make(f, layout.DataMin); err != nil {
+func TestFormat_RestartsAfterInterruption(t *testing.T) {
+	f := newTestPartition(t, layout.MinDataSize)
+	if err := Format(f, layout.MinDataSize); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.WriteAt([]byte(mark), 0); err != nil { // the last write was lost
+	if _, err := f.WriteAt([]byte(formatMarker), 0); err != nil { // the last write was lost
 		t.Fatal(err)
 	}
-	if got := look(t, f); got != Fresh {
+	if got := mustInspect(t, f); got != StateUnformatted {
 		t.Fatalf("a marked partition is %d, want Fresh", got)
 	}
-	if err := Make(f, layout.DataMin); err != nil {
+	if err := Format(f, layout.MinDataSize); err != nil {
 		t.Fatal(err)
 	}
-	if got := look(t, f); got != Ready {
+	if got := mustInspect(t, f); got != StateReady {
 		t.Errorf("made again: %d, want Ready", got)
 	}
-	check(t, f)
+	checkFileSystem(t, f)
 }
 
-func TestWhatWasInUseIsNeverMadeAgain(t *testing.T) {
-	f := partition(t, layout.DataMin)
-	if err := Make(f, layout.DataMin); err != nil {
+func TestInspect_NeverReportsUsedPartitionAsUnformatted(t *testing.T) {
+	f := newTestPartition(t, layout.MinDataSize)
+	if err := Format(f, layout.MinDataSize); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.WriteAt([]byte{stateError | 1, 0}, stateAt); err != nil {
+	if _, err := f.WriteAt([]byte{fsStateErrorFlag | 1, 0}, fsStateOffset); err != nil {
 		t.Fatal(err)
 	}
-	if got := look(t, f); got != Faulty {
+	if got := mustInspect(t, f); got != StateHasErrors {
 		t.Errorf("with errors: %d, want Faulty", got)
 	}
-	if _, err := f.WriteAt(bytes.Repeat([]byte{0xff}, 512), superAt); err != nil {
+	if _, err := f.WriteAt(bytes.Repeat([]byte{0xff}, 512), superblockOffset); err != nil {
 		t.Fatal(err)
 	}
-	if got := look(t, f); got != Unknown {
+	if got := mustInspect(t, f); got != StateUnrecognized {
 		t.Errorf("with a lost superblock: %d, want Unknown", got)
 	}
 }
 
-func TestTooSmallIsRefused(t *testing.T) {
-	f := partition(t, 8<<20)
-	if err := Make(f, 8<<20); err == nil {
+func TestFormat_RejectsTooSmallPartition(t *testing.T) {
+	f := newTestPartition(t, 8<<20)
+	if err := Format(f, 8<<20); err == nil {
 		t.Error("8 MiB became a data partition")
 	}
-	if _, err := Look(partition(t, 512)); err == nil {
+	if _, err := Inspect(newTestPartition(t, 512)); err == nil {
 		t.Error("a partition that cannot be read was judged")
 	}
 }

@@ -15,32 +15,32 @@ import (
 	"redhen/provision/seed"
 )
 
-// maxImage bounds an image that is unpacked, in bytes.
-const maxImage = 4 << 30
+// maxImageSize bounds an image that is unpacked, in bytes.
+const maxImageSize = 4 << 30
 
-// Open opens an image; one whose name ends in .xz is unpacked to a file that is gone
+// OpenImage opens an image; one whose name ends in .xz is unpacked to a file that is gone
 // after close.
-func Open(ctx context.Context, path string) (image *os.File, err error) {
+func OpenImage(ctx context.Context, path string) (image *os.File, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, refuse("The image %s cannot be read (%v). Nothing was changed. Name an image with --image.", path, err)
+		return nil, newRefusal("The image %s cannot be read (%v). Nothing was changed. Name an image with --image.", path, err)
 	}
 	if strings.HasSuffix(path, ".xz") {
-		packed := f
-		defer packed.Close()
-		if f, err = unpack(ctx, packed); err != nil {
-			return nil, refuse("The image %s cannot be unpacked (%v). Nothing was changed. Get it again.", path, err)
+		compressed := f
+		defer compressed.Close()
+		if f, err = decompressXZ(ctx, compressed); err != nil {
+			return nil, newRefusal("The image %s cannot be unpacked (%v). Nothing was changed. Get it again.", path, err)
 		}
 	}
-	if _, err := layout.FindData(f); err != nil {
+	if _, err := layout.FindDataPartition(f); err != nil {
 		f.Close()
-		return nil, refuse("%s is no redhen image. Nothing was changed. Name one with --image.", path)
+		return nil, newRefusal("%s is no redhen image. Nothing was changed. Name one with --image.", path)
 	}
 	return f, nil
 }
 
-func unpack(ctx context.Context, packed io.Reader) (*os.File, error) {
-	r, err := xz.ReaderConfig{DictCap: 64 << 20}.NewReader(packed)
+func decompressXZ(ctx context.Context, compressed io.Reader) (*os.File, error) {
+	r, err := xz.ReaderConfig{DictCap: 64 << 20}.NewReader(compressed)
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +49,8 @@ func unpack(ctx context.Context, packed io.Reader) (*os.File, error) {
 		return nil, err
 	}
 	os.Remove(f.Name()) // it is gone when it is closed
-	n, err := io.Copy(f, io.LimitReader(&stopped{ctx, r}, maxImage))
-	if err == nil && (n == 0 || n == maxImage) {
+	n, err := io.Copy(f, io.LimitReader(&contextReader{ctx, r}, maxImageSize))
+	if err == nil && (n == 0 || n == maxImageSize) {
 		err = fmt.Errorf("it has %d bytes", n)
 	}
 	if err != nil {
@@ -60,49 +60,49 @@ func unpack(ctx context.Context, packed io.Reader) (*os.File, error) {
 	return f, nil
 }
 
-// stopped ends with its context.
-type stopped struct {
+// contextReader ends with its context.
+type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
 // Read implements io.Reader.
-func (s *stopped) Read(b []byte) (int, error) {
+func (s *contextReader) Read(b []byte) (int, error) {
 	if err := s.ctx.Err(); err != nil {
 		return 0, err
 	}
 	return s.r.Read(b)
 }
 
-// Write writes an image with a box's settings to a target and reads both back.
-func Write(ctx context.Context, t Target, image *os.File, s seed.Seed, tell card.Progress) error {
+// WriteImage writes an image with a box's settings to a target and reads both back.
+func WriteImage(ctx context.Context, t Target, image *os.File, s seed.Seed, progress card.ProgressFunc) error {
 	st, err := image.Stat()
 	if err != nil {
 		return fmt.Errorf("read image: %w", err)
 	}
 	flags := os.O_RDWR | os.O_CREATE
-	if t.Device {
+	if t.IsDevice {
 		flags = os.O_RDWR | os.O_EXCL // the kernel, too, refuses a disk that is in use
 	}
 	f, err := os.OpenFile(t.Path, flags, 0o600) // the settings hold secrets
 	if err != nil {
 		return fmt.Errorf("open card: %w", err)
 	}
-	err = card.Write(ctx, f, image, st.Size(), tell)
+	err = card.WriteImage(ctx, f, image, st.Size(), progress)
 	if err == nil && !s.IsZero() {
-		err = card.Seed(f, s)
+		err = card.WriteSettings(f, s)
 	}
 	return errors.Join(err, f.Close())
 }
 
-// Explain puts an error of Write into words.
-func Explain(err error) string {
+// ExplainWriteError puts an error of Write into words.
+func ExplainWriteError(err error) string {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return "Stopped before the end. The card holds nothing that starts; write it again."
-	case errors.Is(err, card.ErrDiffers):
+	case errors.Is(err, card.ErrReadBackMismatch):
 		return "The card gives back other bytes than were written to it, so it is worn out or a fake. It holds nothing to rely on. Take another card."
-	case errors.Is(err, card.ErrTooSmall):
+	case errors.Is(err, card.ErrCardTooSmall):
 		return "The card is too small. It was not written to. Take one of 8 GB or more."
 	case errors.Is(err, os.ErrPermission):
 		return "The system does not allow writing there. Nothing was changed. For a card, run the command as root (sudo)."

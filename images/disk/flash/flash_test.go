@@ -22,23 +22,23 @@ import (
 	"redhen/provision/seed"
 )
 
-// refused is the sentence of a refusal; empty: it was taken.
-func refused(t *testing.T, err error) string {
+// refusalMessage is the sentence of a refusal; empty: it was taken.
+func refusalMessage(t *testing.T, err error) string {
 	t.Helper()
 	if err == nil {
 		return ""
 	}
-	r, ok := errors.AsType[*Refusal](err)
+	r, ok := errors.AsType[*RefusedError](err)
 	if !ok {
 		t.Fatalf("%v is no refusal", err)
 	}
-	if !strings.Contains(r.Sentence, "Nothing was changed") {
-		t.Errorf("%q does not say that nothing was changed", r.Sentence)
+	if !strings.Contains(r.Message, "Nothing was changed") {
+		t.Errorf("%q does not say that nothing was changed", r.Message)
 	}
-	return r.Sentence
+	return r.Message
 }
 
-func TestDisksInUseAreRefused(t *testing.T) {
+func TestCheckDevice_RejectsDisksInUse(t *testing.T) {
 	for _, c := range []struct{ board, path, want string }{
 		{"pi4", "/dev/mmcblk0", "is in use"},             // the box's own card
 		{"pi4", "/dev/sda", "is in use, at /perm"},       // its data
@@ -46,62 +46,62 @@ func TestDisksInUseAreRefused(t *testing.T) {
 		{"pi4", "/dev/loop0", "no disk"},
 		{"pi4", "/dev/sdz", "no disk"},
 	} {
-		_, err := device(boardtest.Tree(c.board), c.path)
-		if got := refused(t, err); !strings.Contains(got, c.want) {
+		_, err := checkDevice(boardtest.NewFS(c.board), c.path)
+		if got := refusalMessage(t, err); !strings.Contains(got, c.want) {
 			t.Errorf("%s at %s: %q, want %q", c.path, c.board, got, c.want)
 		}
 	}
 }
 
-// free is the pi4 tree without anything mounted.
-func free(t *testing.T) fstest.MapFS {
+// piWithoutMounts is the pi4 tree without anything mounted.
+func piWithoutMounts(t *testing.T) fstest.MapFS {
 	t.Helper()
-	m := boardtest.Tree("pi4")
-	boardtest.Set(m, "proc/self/mountinfo", "18 1 0:19 / /tmp rw - tmpfs tmpfs rw\n")
+	m := boardtest.NewFS("pi4")
+	boardtest.SetFile(m, "proc/self/mountinfo", "18 1 0:19 / /tmp rw - tmpfs tmpfs rw\n")
 	return m
 }
 
-const cardDir = "sys/devices/platform/emmc2bus/fe340000.mmc/mmc_host/mmc0/mmc0:59b4/block/mmcblk0/"
+const cardSysfsDir = "sys/devices/platform/emmc2bus/fe340000.mmc/mmc_host/mmc0/mmc0:59b4/block/mmcblk0/"
 
-func TestACardIsTaken(t *testing.T) {
-	got, err := device(free(t), "/dev/mmcblk0")
-	if want := (Target{Path: "/dev/mmcblk0", Device: true, Words: "card SD32G, 29.7 GiB", Sure: true}); err != nil || got != want {
+func TestCheckDevice_AcceptsSDCard(t *testing.T) {
+	got, err := checkDevice(piWithoutMounts(t), "/dev/mmcblk0")
+	if want := (Target{Path: "/dev/mmcblk0", IsDevice: true, Description: "card SD32G, 29.7 GiB", LooksLikeCard: true}); err != nil || got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 }
 
-func TestADiskTakesASecondYes(t *testing.T) {
-	got, err := device(free(t), "/dev/sda")
-	if err != nil || got.Sure || !strings.Contains(got.Words, "USB disk") {
+func TestCheckDevice_FlagsDiskThatIsNoCard(t *testing.T) {
+	got, err := checkDevice(piWithoutMounts(t), "/dev/sda")
+	if err != nil || got.LooksLikeCard || !strings.Contains(got.Description, "USB disk") {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
-func TestUnfitCardsAreRefused(t *testing.T) {
+func TestCheckDevice_RejectsUnsuitableCards(t *testing.T) {
 	for name, c := range map[string]struct{ file, content, want string }{
-		"locked":     {cardDir + "ro", "1\n", "cannot be written to"},
-		"small":      {cardDir + "size", "1000000\n", "too small"},
-		"huge":       {cardDir + "size", "9999999999\n", "too large"},
+		"locked":     {cardSysfsDir + "ro", "1\n", "cannot be written to"},
+		"small":      {cardSysfsDir + "size", "1000000\n", "too small"},
+		"huge":       {cardSysfsDir + "size", "9999999999\n", "too large"},
 		"swap":       {"proc/swaps", "Filename Type\n/dev/mmcblk0p2 partition 1 0 -2\n", "in use, at swap"},
-		"encrypted":  {cardDir + "mmcblk0p2/holders/dm-0/x", "", "in use, at dm-0"},
+		"encrypted":  {cardSysfsDir + "mmcblk0p2/holders/dm-0/x", "", "in use, at dm-0"},
 		"no mounts":  {"proc/self/mountinfo", "", ""},
 		"odd mounts": {"proc/self/mountinfo", "1 2\n\n", ""},
 	} {
-		m := free(t)
-		boardtest.Set(m, c.file, c.content)
-		_, err := device(m, "/dev/mmcblk0")
-		if got := refused(t, err); c.want == "" && got != "" || !strings.Contains(got, c.want) {
+		m := piWithoutMounts(t)
+		boardtest.SetFile(m, c.file, c.content)
+		_, err := checkDevice(m, "/dev/mmcblk0")
+		if got := refusalMessage(t, err); c.want == "" && got != "" || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
-	m := free(t)
+	m := piWithoutMounts(t)
 	delete(m, "proc/self/mountinfo")
-	if _, err := device(m, "/dev/mmcblk0"); refused(t, err) == "" {
+	if _, err := checkDevice(m, "/dev/mmcblk0"); refusalMessage(t, err) == "" {
 		t.Error("a card was taken though nothing tells whether it is mounted")
 	}
 }
 
-func TestOtherPeoplesFilesAreRefused(t *testing.T) {
+func TestCheckTarget_RejectsUnrelatedFiles(t *testing.T) {
 	dir := t.TempDir()
 	letter := filepath.Join(dir, "letter.txt")
 	if err := os.WriteFile(letter, []byte("Dear Anna"), 0o644); err != nil {
@@ -111,15 +111,15 @@ func TestOtherPeoplesFilesAreRefused(t *testing.T) {
 		letter: "is no redhen image", dir: "neither a card nor a file", "/dev/null": "neither a card nor a file",
 		"/dev/nothing-like-a-card": "Is the card in its reader", filepath.Join(dir, "new.img"): "",
 	} {
-		_, err := Look(fstest.MapFS{}, path)
-		if got := refused(t, err); want == "" && got != "" || !strings.Contains(got, want) {
+		_, err := CheckTarget(fstest.MapFS{}, path)
+		if got := refusalMessage(t, err); want == "" && got != "" || !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %q", path, got, want)
 		}
 	}
 }
 
-// image is a small image of ours.
-func image(t *testing.T) string {
+// newTestImage is a small image of ours.
+func newTestImage(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "image")
 	f, err := os.Create(path)
@@ -128,27 +128,27 @@ func image(t *testing.T) string {
 	}
 	defer f.Close()
 	files := map[string][]byte{"redhen/a/vmlinuz": []byte("kernel")}
-	err = errors.Join(f.Truncate(layout.ImageSize), layout.WriteTable(f, layout.AMD64, layout.ImageSize),
-		card.MakeFAT(f, layout.Part(layout.BootPart), files, time.Unix(1_800_000_000, 0)))
+	err = errors.Join(f.Truncate(layout.ImageSize), layout.WritePartitionTable(f, layout.AMD64, layout.ImageSize),
+		card.MakeFAT(f, layout.PartitionExtent(layout.BootPartition), files, time.Unix(1_800_000_000, 0)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return path
 }
 
-func TestSettingsAreOnTheCard(t *testing.T) {
-	img, err := Open(t.Context(), image(t))
+func TestWriteImage_StoresSettings(t *testing.T) {
+	img, err := OpenImage(t.Context(), newTestImage(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer img.Close()
 	to := filepath.Join(t.TempDir(), "card.img")
-	target, err := Look(fstest.MapFS{}, to)
+	target, err := CheckTarget(fstest.MapFS{}, to)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := seed.Seed{House: "Mill Lane", Box: "mill", Keeper: "anna", Wifi: []seed.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
-	if err := Write(t.Context(), target, img, want, nil); err != nil {
+	want := seed.Seed{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", Wifi: []seed.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
+	if err := WriteImage(t.Context(), target, img, want, nil); err != nil {
 		t.Fatal(err)
 	}
 	f, err := os.Open(to)
@@ -160,18 +160,18 @@ func TestSettingsAreOnTheCard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := fat.Get(layout.SettingsTxt)
+	b, err := fat.ReadFile(layout.SettingsFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, problems := seed.ParseRedhen(b); !got.Equal(want) || len(problems) > 0 {
+	if got, problems := seed.ParseRedhenTOML(b); !got.Equal(want) || len(problems) > 0 {
 		t.Errorf("got %+v %v", got, problems)
 	}
-	if k, err := fat.Get("redhen/a/vmlinuz"); err != nil || string(k) != "kernel" {
+	if k, err := fat.ReadFile("redhen/a/vmlinuz"); err != nil || string(k) != "kernel" {
 		t.Errorf("kernel %q, %v", k, err)
 	}
 	// And again over it.
-	if again, err := Look(fstest.MapFS{}, to); err != nil || again != target {
+	if again, err := CheckTarget(fstest.MapFS{}, to); err != nil || again != target {
 		t.Errorf("a card of ours: %+v, %v", again, err)
 	}
 	if st, err := os.Stat(to); err != nil || st.Mode().Perm() != 0o600 {
@@ -179,19 +179,19 @@ func TestSettingsAreOnTheCard(t *testing.T) {
 	}
 }
 
-func TestOnlyOurImagesAreWritten(t *testing.T) {
+func TestOpenImage_RejectsForeignImages(t *testing.T) {
 	other := filepath.Join(t.TempDir(), "debian.img")
 	if err := os.WriteFile(other, make([]byte, 1<<20), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{other, "/no/such/image"} {
-		if _, err := Open(t.Context(), path); refused(t, err) == "" {
+		if _, err := OpenImage(t.Context(), path); refusalMessage(t, err) == "" {
 			t.Errorf("%s was taken", path)
 		}
 	}
 }
 
-func TestUnpackReadsWhatXZWrites(t *testing.T) {
+func TestDecompressXZ_RoundTripsAndRejectsTruncation(t *testing.T) {
 	want := bytes.Repeat([]byte("redhen"), 100_000)
 	var packed bytes.Buffer
 	w, err := xz.NewWriter(&packed)
@@ -204,7 +204,7 @@ func TestUnpackReadsWhatXZWrites(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	f, err := unpack(t.Context(), bytes.NewReader(packed.Bytes()))
+	f, err := decompressXZ(t.Context(), bytes.NewReader(packed.Bytes()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,23 +214,23 @@ func TestUnpackReadsWhatXZWrites(t *testing.T) {
 		t.Errorf("unpacked something else, %v", err)
 	}
 	for n := range 40 {
-		if _, err := unpack(t.Context(), bytes.NewReader(packed.Bytes()[:packed.Len()*n/40])); err == nil {
+		if _, err := decompressXZ(t.Context(), bytes.NewReader(packed.Bytes()[:packed.Len()*n/40])); err == nil {
 			t.Errorf("%d/40 of it was unpacked", n)
 		}
 	}
-	ctx, end := context.WithCancel(t.Context())
-	end()
-	if _, err := unpack(ctx, bytes.NewReader(packed.Bytes())); !errors.Is(err, context.Canceled) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := decompressXZ(ctx, bytes.NewReader(packed.Bytes())); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want context.Canceled", err)
 	}
 }
 
-func TestExplainHasWordsForEverything(t *testing.T) {
+func TestExplainWriteError_CoversAllErrors(t *testing.T) {
 	for err, want := range map[error]string{
-		context.Canceled: "Stopped", card.ErrDiffers: "a fake", card.ErrTooSmall: "too small",
+		context.Canceled: "Stopped", card.ErrReadBackMismatch: "a fake", card.ErrCardTooSmall: "too small",
 		os.ErrPermission: "as root", errors.New("input/output error"): "could not be written",
 	} {
-		if got := Explain(err); !strings.Contains(got, want) {
+		if got := ExplainWriteError(err); !strings.Contains(got, want) {
 			t.Errorf("%v: %q", err, got)
 		}
 	}
@@ -238,7 +238,7 @@ func TestExplainHasWordsForEverything(t *testing.T) {
 
 // Rule: an image that is signed is written only as it was signed, and where keys are known only
 // one of theirs.
-func TestImagesAreOfWhoSignedThem(t *testing.T) {
+func TestCheckSignature_RequiresUnmodifiedImageAndTrustedKey(t *testing.T) {
 	ours, theirs := ed25519.NewKeyFromSeed(bytes.Repeat([]byte{1}, 32)), ed25519.NewKeyFromSeed(bytes.Repeat([]byte{2}, 32))
 	public := ours.Public().(ed25519.PublicKey)
 	const size = 5 << 20
@@ -264,7 +264,7 @@ func TestImagesAreOfWhoSignedThem(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c.signer != nil {
-			if err := card.Sign(f, size, c.signer); err != nil {
+			if err := card.SignImage(f, size, c.signer); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -273,13 +273,13 @@ func TestImagesAreOfWhoSignedThem(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := refused(t, Signed(t.Context(), f, c.keys...)); (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
+		if got := refusalMessage(t, CheckSignature(t.Context(), f, c.keys...)); (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
 	}
 }
 
-func TestReadKey(t *testing.T) {
+func TestReadPublicKey_AcceptsOnlyPublicKeyPEM(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(bytes.Repeat([]byte{1}, 32)).Public().(ed25519.PublicKey)
 	der, err := x509.MarshalPKIXPublicKey(key)
 	if err != nil {
@@ -290,11 +290,11 @@ func TestReadKey(t *testing.T) {
 		if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := ReadKey(path); ok != (refused(t, err) == "") || ok && !got.Equal(key) {
+		if got, err := ReadPublicKey(path); ok != (refusalMessage(t, err) == "") || ok && !got.Equal(key) {
 			t.Errorf("%s: %x, %v", kind, got, err)
 		}
 	}
-	if _, err := ReadKey(path + ".not"); refused(t, err) == "" {
+	if _, err := ReadPublicKey(path + ".not"); refusalMessage(t, err) == "" {
 		t.Error("a file that is not there was read")
 	}
 }

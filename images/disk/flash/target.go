@@ -15,141 +15,143 @@ import (
 	"redhen/images/layout"
 )
 
-// Refusal says in a sentence why a target is not written to. Nothing was changed.
-type Refusal struct {
-	Sentence string // in English
-	Code     string // what the sentence is about, for pages, with the facts in About; empty: no page shows it
-	About    []any  // pairs of name and value
+// RefusedError says in a sentence why a target is not written to. Nothing was changed.
+type RefusedError struct {
+	Message string // in English
+	Code    string // what the sentence is about, for pages, with the facts in About; empty: no page shows it
+	Details []any  // pairs of name and value
 }
 
 // Error implements error.
-func (r *Refusal) Error() string { return r.Sentence }
+func (r *RefusedError) Error() string { return r.Message }
 
-func refuse(format string, args ...any) error {
-	return &Refusal{Sentence: fmt.Sprintf(format, args...)}
+func newRefusal(format string, args ...any) error {
+	return &RefusedError{Message: fmt.Sprintf(format, args...)}
 }
 
 // Target is where a card is to be written.
 type Target struct {
-	Path   string
-	Device bool   // and not a file
-	Words  string // for people: "the card SD32G, 29.7 GiB"
-	// Sure is false for a disk that does not look like a card: it takes a second yes.
-	Sure bool
-	// Box says that a box has kept its data there.
-	Box bool
+	Path        string
+	IsDevice    bool   // and not a file
+	Description string // for people: "the card SD32G, 29.7 GiB"
+	// LooksLikeCard is false for a disk that does not look like a card: it takes a second yes.
+	LooksLikeCard bool
+	// HasBoxData says that a box has kept its data there.
+	HasBoxData bool
 }
 
-// maxCard is the size above which nothing is taken for a card, in bytes.
-const maxCard = 2 << 40
+// maxCardSize is the size above which nothing is taken for a card, in bytes.
+const maxCardSize = 2 << 40
 
-// Look judges a target; root is rooted at / and tells of disks and mounts. A file may be
+// CheckTarget judges a target; root is rooted at / and tells of disks and mounts. A file may be
 // new, or an image that was written before. The error is a *Refusal.
-func Look(root fs.FS, path string) (Target, error) {
+func CheckTarget(root fs.FS, path string) (Target, error) {
 	st, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return newFile(path)
+		return checkNewFile(path)
 	case err != nil:
-		return Target{}, refuse("%s cannot be looked at (%v). Nothing was changed. Name the card's device, or a file.", path, err)
+		return Target{}, newRefusal("%s cannot be looked at (%v). Nothing was changed. Name the card's device, or a file.", path, err)
 	case st.Mode().IsRegular():
-		return oldFile(path)
+		return checkExistingFile(path)
 	case st.Mode()&fs.ModeDevice != 0 && st.Mode()&fs.ModeCharDevice == 0:
 		real, err := filepath.EvalSymlinks(path) // /dev/disk/by-id/…
 		if err != nil {
-			return Target{}, refuse("%s cannot be looked at (%v). Nothing was changed. Name the card's device, or a file.", path, err)
+			return Target{}, newRefusal("%s cannot be looked at (%v). Nothing was changed. Name the card's device, or a file.", path, err)
 		}
-		return device(root, real)
+		return checkDevice(root, real)
 	}
-	return Target{}, refuse("%s is neither a card nor a file. Nothing was changed. Name the card's device, or a file.", path)
+	return Target{}, newRefusal("%s is neither a card nor a file. Nothing was changed. Name the card's device, or a file.", path)
 }
 
-// Cards are the disks of this computer that a card could be written to; root is rooted at /.
-func Cards(root fs.FS) (all []Target) {
+// ListCards are the disks of this computer that a card could be written to; root is rooted at /.
+func ListCards(root fs.FS) (all []Target) {
 	for _, d := range disk.List(root) {
-		if t, err := whole(root, "/dev/"+d.Name, d); err == nil {
+		if t, err := checkWholeDisk(root, "/dev/"+d.Name, d); err == nil {
 			all = append(all, t)
 		}
 	}
 	return all
 }
 
-func newFile(path string) (Target, error) {
+func checkNewFile(path string) (Target, error) {
 	if strings.HasPrefix(filepath.Clean(path), "/dev/") {
-		return Target{}, refuse("There is no %s. Nothing was changed. Is the card in its reader?", path)
+		return Target{}, newRefusal("There is no %s. Nothing was changed. Is the card in its reader?", path)
 	}
-	return Target{Path: path, Words: "the file " + path, Sure: true}, nil
+	return Target{Path: path, Description: "the file " + path, LooksLikeCard: true}, nil
 }
 
-// oldFile takes images of ours for a target, and no other file.
-func oldFile(path string) (Target, error) {
+// checkExistingFile takes images of ours for a target, and no other file.
+func checkExistingFile(path string) (Target, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return Target{}, refuse("%s cannot be read (%v). Nothing was changed. Name another file.", path, err)
+		return Target{}, newRefusal("%s cannot be read (%v). Nothing was changed. Name another file.", path, err)
 	}
 	defer f.Close()
 	if st, err := f.Stat(); err == nil && st.Size() == 0 {
-		return Target{Path: path, Words: "the file " + path, Sure: true}, nil
+		return Target{Path: path, Description: "the file " + path, LooksLikeCard: true}, nil
 	}
-	if _, err := layout.FindData(f); err != nil {
-		return Target{}, refuse("%s is there already, and is no redhen image. Nothing was changed. Name another file, or remove that one.", path)
+	if _, err := layout.FindDataPartition(f); err != nil {
+		return Target{}, newRefusal("%s is there already, and is no redhen image. Nothing was changed. Name another file, or remove that one.", path)
 	}
-	return Target{Path: path, Words: "the file " + path, Sure: true}, nil
+	return Target{Path: path, Description: "the file " + path, LooksLikeCard: true}, nil
 }
 
-// device judges a disk.
-func device(root fs.FS, path string) (Target, error) {
+// checkDevice judges a disk.
+func checkDevice(root fs.FS, path string) (Target, error) {
 	name := filepath.Base(path)
 	for _, d := range disk.List(root) {
 		for _, p := range d.Parts {
 			if p.Name == name {
-				return Target{}, refuse("%s is one partition of %s. Nothing was changed. Name the whole card: /dev/%s.", path, d.Name, d.Name)
+				return Target{}, newRefusal("%s is one partition of %s. Nothing was changed. Name the whole card: /dev/%s.", path, d.Name, d.Name)
 			}
 		}
 		if d.Name == name {
-			return whole(root, path, d)
+			return checkWholeDisk(root, path, d)
 		}
 	}
-	return Target{}, refuse("%s is no disk that a card could be. Nothing was changed. Name the card's device, or a file.", path)
+	return Target{}, newRefusal("%s is no disk that a card could be. Nothing was changed. Name the card's device, or a file.", path)
 }
 
-func whole(root fs.FS, path string, d disk.Disk) (Target, error) {
-	words := Describe(d)
-	if where, ok := InUse(root, d); ok {
-		return Target{}, refuse("%s (%s) is in use, at %s. Nothing was changed. Take it out of use (eject it), or name another one.", path, words, where)
+func checkWholeDisk(root fs.FS, path string, d disk.Disk) (Target, error) {
+	description := DescribeDisk(d)
+	if where, ok := FindDiskUse(root, d); ok {
+		return Target{}, newRefusal("%s (%s) is in use, at %s. Nothing was changed. Take it out of use (eject it), or name another one.", path, description, where)
 	}
 	switch {
 	case d.ReadOnly:
-		return Target{}, refuse("%s (%s) cannot be written to. Nothing was changed. Slide the lock on the card's side, or take another card.", path, words)
+		return Target{}, newRefusal("%s (%s) cannot be written to. Nothing was changed. Slide the lock on the card's side, or take another card.", path, description)
 	case d.Size < layout.ImageSize:
-		return Target{}, refuse("%s (%s) is too small. Nothing was changed. Take a card of 8 GB or more.", path, words)
-	case d.Size > maxCard:
-		return Target{}, refuse("%s (%s) is too large to be a card. Nothing was changed. Name the card's device.", path, words)
+		return Target{}, newRefusal("%s (%s) is too small. Nothing was changed. Take a card of 8 GB or more.", path, description)
+	case d.Size > maxCardSize:
+		return Target{}, newRefusal("%s (%s) is too large to be a card. Nothing was changed. Name the card's device.", path, description)
 	}
-	return Target{Path: path, Device: true, Words: words, Sure: isCard(d), Box: slices.ContainsFunc(d.Parts, served)}, nil
+	return Target{Path: path, IsDevice: true, Description: description, LooksLikeCard: looksLikeCard(d), HasBoxData: slices.ContainsFunc(d.Parts, hasBoxData)}, nil
 }
 
-// served reports whether a box has kept its data on a partition: that of an image grows at
+// hasBoxData reports whether a box has kept its data on a partition: that of an image grows at
 // the first start.
-func served(p disk.Part) bool { return p.Label == layout.DataLabel && p.Size > layout.DataMin }
-
-// isCard reports whether a disk is what people put into readers.
-func isCard(d disk.Disk) bool {
-	return d.Kind == disk.Card || d.Kind == disk.Stick
+func hasBoxData(p disk.Partition) bool {
+	return p.Label == layout.DataPartitionLabel && p.Size > layout.MinDataSize
 }
 
-// Describe is a disk for people: "card SD32G, 29.7 GiB".
-func Describe(d disk.Disk) string {
-	kind := map[disk.Kind]string{disk.Card: "card", disk.Stick: "stick or card in a reader", disk.EMMC: "soldered flash", disk.USB: "USB disk"}[d.Kind]
+// looksLikeCard reports whether a disk is what people put into readers.
+func looksLikeCard(d disk.Disk) bool {
+	return d.Kind == disk.SDCard || d.Kind == disk.USBStick
+}
+
+// DescribeDisk is a disk for people: "card SD32G, 29.7 GiB".
+func DescribeDisk(d disk.Disk) string {
+	kind := map[disk.Kind]string{disk.SDCard: "card", disk.USBStick: "stick or card in a reader", disk.EMMC: "soldered flash", disk.USBDisk: "USB disk"}[d.Kind]
 	if kind == "" {
 		kind = "disk"
 	}
 	return fmt.Sprintf("%s %s, %.1f GiB", kind, strings.TrimSpace(d.Model), float64(d.Size)/(1<<30))
 }
 
-// InUse returns where a disk or a part of it is in use: mounted, swapped to, or held
+// FindDiskUse returns where a disk or a part of it is in use: mounted, swapped to, or held
 // by another device such as an encrypted volume.
-func InUse(root fs.FS, d disk.Disk) (string, bool) {
+func FindDiskUse(root fs.FS, d disk.Disk) (string, bool) {
 	names := map[string]bool{"/dev/" + d.Name: true}
 	dirs := []string{"sys/block/" + d.Name}
 	for _, p := range d.Parts {
@@ -168,11 +170,11 @@ func InUse(root fs.FS, d disk.Disk) (string, bool) {
 			}
 		}
 	}
-	return mounted(root, names)
+	return findMountPoint(root, names)
 }
 
-// mounted compares device numbers, since names in the table may be any.
-func mounted(root fs.FS, names map[string]bool) (string, bool) {
+// findMountPoint compares device numbers, since names in the table may be any.
+func findMountPoint(root fs.FS, names map[string]bool) (string, bool) {
 	b, err := fs.ReadFile(root, "proc/self/mountinfo")
 	if err != nil {
 		return "an unknown place", true // better refused

@@ -16,16 +16,16 @@ import (
 	"redhen/images/layout"
 )
 
-// key is a signer of tests.
-func key(name string) ed25519.PrivateKey {
+// testKey is a signer of tests.
+func testKey(name string) ed25519.PrivateKey {
 	sum := sha256.Sum256([]byte(name))
 	return ed25519.NewKeyFromSeed(sum[:])
 }
 
-func public(k ed25519.PrivateKey) ed25519.PublicKey { return k.Public().(ed25519.PublicKey) }
+func publicKey(k ed25519.PrivateKey) ed25519.PublicKey { return k.Public().(ed25519.PublicKey) }
 
-// parts are the files of a small system.
-func parts() map[string]string {
+// sampleFiles are the files of a small system.
+func sampleFiles() map[string]string {
 	return map[string]string{
 		"root":                   strings.Repeat("squashfs", 9000),
 		"boot/vmlinuz":           strings.Repeat("kernel", 5000),
@@ -34,18 +34,18 @@ func parts() map[string]string {
 	}
 }
 
-func header(files map[string]string) Header {
+func headerFor(files map[string]string) Header {
 	h := Header{
 		Board: layout.AMD64, Release: "0.2", Number: 7, Level: 1,
-		Lines: Lines{UEFIA: "root=a", UEFIB: "root=b", PiB: "pi=b"},
+		Cmdlines: KernelCmdlines{UEFISlotA: "root=a", UEFISlotB: "root=b", PiSlotB: "pi=b"},
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		h.Files = append(h.Files, File{Name: name, Size: int64(len(files[name])), Sum: sha256.Sum256([]byte(files[name]))})
+		h.Files = append(h.Files, File{Name: name, Size: int64(len(files[name])), SHA256: sha256.Sum256([]byte(files[name]))})
 	}
 	return h
 }
 
-func written(t testing.TB, h Header, files map[string]string, k ed25519.PrivateKey) []byte {
+func writeBundle(t testing.TB, h Header, files map[string]string, k ed25519.PrivateKey) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	err := Write(&b, h, k, func(name string) (io.ReadCloser, error) {
@@ -57,14 +57,14 @@ func written(t testing.TB, h Header, files map[string]string, k ed25519.PrivateK
 	return b.Bytes()
 }
 
-// read returns the files of a bundle.
-func read(b []byte, keys ...ed25519.PublicKey) (*Reader, map[string]string, error) {
+// readBundle returns the files of a bundle.
+func readBundle(b []byte, keys ...ed25519.PublicKey) (*Reader, map[string]string, error) {
 	r, err := Open(bytes.NewReader(b), keys...)
 	if err != nil {
 		return nil, nil, err
 	}
 	got := map[string]string{}
-	err = r.Files(func(f File, content io.Reader) error {
+	err = r.ReadFiles(func(f File, content io.Reader) error {
 		all, err := io.ReadAll(content)
 		got[f.Name] = string(all)
 		return err
@@ -72,102 +72,102 @@ func read(b []byte, keys ...ed25519.PublicKey) (*Reader, map[string]string, erro
 	return r, got, err
 }
 
-func TestReadAsWritten(t *testing.T) {
-	h := header(parts())
-	b := written(t, h, parts(), key("us"))
-	r, got, err := read(b, public(key("others")), public(key("us")))
+func TestBundle_RoundTrip(t *testing.T) {
+	h := headerFor(sampleFiles())
+	b := writeBundle(t, h, sampleFiles(), testKey("us"))
+	r, got, err := readBundle(b, publicKey(testKey("others")), publicKey(testKey("us")))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(h, r.Header); d != "" {
 		t.Error(d)
 	}
-	if d := cmp.Diff(parts(), got); d != "" {
+	if d := cmp.Diff(sampleFiles(), got); d != "" {
 		t.Error(d)
 	}
-	if r.Lines.UEFI(layout.A) != "root=a" || r.Lines.UEFI(layout.B) != "root=b" || r.Lines.Pi(layout.A) != "" || r.Lines.Pi(layout.B) != "pi=b" {
+	if r.Cmdlines.ForUEFI(layout.SlotA) != "root=a" || r.Cmdlines.ForUEFI(layout.SlotB) != "root=b" || r.Cmdlines.ForPi(layout.SlotA) != "" || r.Cmdlines.ForPi(layout.SlotB) != "pi=b" {
 		t.Error("the command lines are mixed up")
 	}
-	if !bytes.Equal(b, written(t, h, parts(), key("us"))) {
+	if !bytes.Equal(b, writeBundle(t, h, sampleFiles(), testKey("us"))) {
 		t.Error("two bundles of the same files differ")
 	}
 }
 
-func TestOnlyOurSignatureCounts(t *testing.T) {
-	h := header(parts())
+func TestOpen_RequiresTrustedSignature(t *testing.T) {
+	h := headerFor(sampleFiles())
 	for _, c := range []struct {
 		name string
 		b    []byte
 		want error
 	}{
-		{"unsigned", written(t, h, parts(), nil), ErrUnsigned},
-		{"somebody else's", written(t, h, parts(), key("them")), ErrSigner},
-		{"a picture", []byte("\x89PNG\r\n\x1a\n and so on, and so on"), ErrNoBundle},
-		{"nothing", nil, ErrNoBundle},
-		{"of the future", []byte("redhen update 2\n"), ErrNewer},
-		{"cut in its head", written(t, h, parts(), key("us"))[:100], ErrDamaged},
-		{"an endless head", []byte(first + "\x7f\xff\xff\xff"), ErrDamaged},
+		{"unsigned", writeBundle(t, h, sampleFiles(), nil), ErrUnsigned},
+		{"somebody else's", writeBundle(t, h, sampleFiles(), testKey("them")), ErrBadSignature},
+		{"a picture", []byte("\x89PNG\r\n\x1a\n and so on, and so on"), ErrNotBundle},
+		{"nothing", nil, ErrNotBundle},
+		{"of the future", []byte("redhen update 2\n"), ErrNewerFormat},
+		{"cut in its head", writeBundle(t, h, sampleFiles(), testKey("us"))[:100], ErrCorrupt},
+		{"an endless head", []byte(magicV1 + "\x7f\xff\xff\xff"), ErrCorrupt},
 	} {
-		if _, _, err := read(c.b, public(key("us"))); !errors.Is(err, c.want) {
+		if _, _, err := readBundle(c.b, publicKey(testKey("us"))); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
 	}
-	if _, _, err := read(written(t, h, parts(), key("us"))); !errors.Is(err, ErrSigner) {
+	if _, _, err := readBundle(writeBundle(t, h, sampleFiles(), testKey("us"))); !errors.Is(err, ErrBadSignature) {
 		t.Errorf("a box that trusts nobody: %v, want ErrSigner", err)
 	}
 }
 
-func TestNoFlippedByteGetsThrough(t *testing.T) {
+func TestBundle_DetectsBitFlipsAndTruncation(t *testing.T) {
 	files := map[string]string{"root": "r", "boot/vmlinuz": "a kernel"}
-	whole := written(t, header(files), files, key("us"))
-	for i := range whole {
-		b := bytes.Clone(whole)
+	intact := writeBundle(t, headerFor(files), files, testKey("us"))
+	for i := range intact {
+		b := bytes.Clone(intact)
 		b[i] ^= 0x10
-		_, got, err := read(b, public(key("us")))
+		_, got, err := readBundle(b, publicKey(testKey("us")))
 		if err == nil && !maps.Equal(got, files) { // padding of the gzip stream means nothing
 			t.Errorf("byte %d of %d was flipped and nothing noticed: %v", i, len(b), got)
 		}
 	}
-	for i := range whole {
-		if _, _, err := read(whole[:i], public(key("us"))); err == nil {
-			t.Errorf("cut after %d of %d bytes and nothing noticed", i, len(whole))
+	for i := range intact {
+		if _, _, err := readBundle(intact[:i], publicKey(testKey("us"))); err == nil {
+			t.Errorf("cut after %d of %d bytes and nothing noticed", i, len(intact))
 		}
 	}
 }
 
-func TestFilesThatNobodyReadsAreVerifiedToo(t *testing.T) {
-	h := header(parts())
-	h.Files[2].Sum[0]++
+func TestReadFiles_VerifiesUnreadFiles(t *testing.T) {
+	h := headerFor(sampleFiles())
+	h.Files[2].SHA256[0]++
 	var b bytes.Buffer
-	if err := Write(&b, h, key("us"), func(name string) (io.ReadCloser, error) {
-		return io.NopCloser(strings.NewReader(parts()[name])), nil
+	if err := Write(&b, h, testKey("us"), func(name string) (io.ReadCloser, error) {
+		return io.NopCloser(strings.NewReader(sampleFiles()[name])), nil
 	}); err == nil {
 		t.Error("a bundle was written whose list is wrong")
 	}
-	good := written(t, header(parts()), parts(), key("us"))
-	r, err := Open(bytes.NewReader(good), public(key("us")))
+	good := writeBundle(t, headerFor(sampleFiles()), sampleFiles(), testKey("us"))
+	r, err := Open(bytes.NewReader(good), publicKey(testKey("us")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Files[1].Sum[0]++
-	if err := r.Files(func(File, io.Reader) error { return nil }); !errors.Is(err, ErrDamaged) {
+	r.Header.Files[1].SHA256[0]++
+	if err := r.ReadFiles(func(File, io.Reader) error { return nil }); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("got %v, want ErrDamaged", err)
 	}
 }
 
-func TestErrorOfTheTakerEndsIt(t *testing.T) {
+func TestReadFiles_StopsOnCallbackError(t *testing.T) {
 	full := errors.New("disk full")
-	r, err := Open(bytes.NewReader(written(t, header(parts()), parts(), key("us"))), public(key("us")))
+	r, err := Open(bytes.NewReader(writeBundle(t, headerFor(sampleFiles()), sampleFiles(), testKey("us"))), publicKey(testKey("us")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Files(func(File, io.Reader) error { return full }); !errors.Is(err, full) {
+	if err := r.ReadFiles(func(File, io.Reader) error { return full }); !errors.Is(err, full) {
 		t.Errorf("got %v", err)
 	}
 }
 
-func TestListsThatMakeNoSlotAreRefused(t *testing.T) {
-	for name, spoil := range map[string]func(h *Header){
+func TestHeader_RejectsInvalidFields(t *testing.T) {
+	for name, corrupt := range map[string]func(h *Header){
 		"other board":     func(h *Header) { h.Board = "toaster" },
 		"no name":         func(h *Header) { h.Release = "" },
 		"no number":       func(h *Header) { h.Number = 0 },
@@ -179,13 +179,13 @@ func TestListsThatMakeNoSlotAreRefused(t *testing.T) {
 		"twice":           func(h *Header) { h.Files[0].Name = "boot/VMLINUZ" },
 		"negative":        func(h *Header) { h.Files[0].Size = -1 },
 		"too large":       func(h *Header) { h.Files[3].Size = layout.RootSize + 1 },
-		"too much":        func(h *Header) { h.Files[0].Size = MaxBoot },
-		"two lines":       func(h *Header) { h.Lines.UEFIA = "a\nlinux /evil" },
-		"an endless line": func(h *Header) { h.Lines.PiB = strings.Repeat("x", maxLine+1) },
+		"too much":        func(h *Header) { h.Files[0].Size = MaxBootFilesSize },
+		"two lines":       func(h *Header) { h.Cmdlines.UEFISlotA = "a\nlinux /evil" },
+		"an endless line": func(h *Header) { h.Cmdlines.PiSlotB = strings.Repeat("x", maxCmdlineLen+1) },
 	} {
-		h := header(parts())
-		spoil(&h)
-		if err := h.check(); err == nil {
+		h := headerFor(sampleFiles())
+		corrupt(&h)
+		if err := h.validate(); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}
@@ -193,18 +193,18 @@ func TestListsThatMakeNoSlotAreRefused(t *testing.T) {
 
 func FuzzOpen(f *testing.F) {
 	files := map[string]string{"root": "r", "boot/vmlinuz": "a kernel"}
-	f.Add(written(f, header(files), files, key("us")))
-	f.Add(written(f, header(files), files, nil))
+	f.Add(writeBundle(f, headerFor(files), files, testKey("us")))
+	f.Add(writeBundle(f, headerFor(files), files, nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		r, got, err := read(b, public(key("us")))
+		r, got, err := readBundle(b, publicKey(testKey("us")))
 		if err != nil {
 			return
 		}
-		if err := r.check(); err != nil {
+		if err := r.validate(); err != nil {
 			t.Errorf("a list was accepted that is none: %v", err)
 		}
 		for _, x := range r.Header.Files {
-			if sha256.Sum256([]byte(got[x.Name])) != x.Sum {
+			if sha256.Sum256([]byte(got[x.Name])) != x.SHA256 {
 				t.Errorf("%s was accepted with another hash", x.Name)
 			}
 		}
@@ -214,16 +214,16 @@ func FuzzOpen(f *testing.F) {
 // FuzzHeader gets past the signature.
 func FuzzHeader(f *testing.F) {
 	files := map[string]string{"root": "r", "boot/vmlinuz": "a kernel"}
-	whole := written(f, header(files), files, nil)
-	f.Add(whole[len(first) : len(whole)-64])
+	intact := writeBundle(f, headerFor(files), files, nil)
+	f.Add(intact[len(magicV1) : len(intact)-64])
 	f.Fuzz(func(t *testing.T, frame []byte) {
-		head := append([]byte(first), frame...)
+		head := append([]byte(magicV1), frame...)
 		if len(frame) < 4 {
 			return
 		}
-		sig := ed25519.Sign(key("us"), append([]byte(signedAs), head...))
-		d, err := Open(io.MultiReader(bytes.NewReader(head), bytes.NewReader(sig)), public(key("us")))
-		if err == nil && d.check() != nil {
+		sig := ed25519.Sign(testKey("us"), append([]byte(signingContext), head...))
+		d, err := Open(io.MultiReader(bytes.NewReader(head), bytes.NewReader(sig)), publicKey(testKey("us")))
+		if err == nil && d.validate() != nil {
 			t.Error("a list was accepted that is none")
 		}
 	})

@@ -11,20 +11,20 @@ import (
 	"github.com/diskfs/go-diskfs/filesystem/squashfs"
 )
 
-// InRoot is the name of the program in the root of an image. Installed boxes take it from
+// ExePathInImage is the name of the program in the root of an image. Installed boxes take it from
 // there, so that they and boxes with cards hand each other the same update files.
-const InRoot = "user/redhen"
+const ExePathInImage = "user/redhen"
 
-// Unpack copies the program out of the squashfs of a root into a file, which is on the disk
+// ExtractExecutable copies the program out of the squashfs of a root into a file, which is on the disk
 // and whole when it returns its stamp.
-func Unpack(root, to string) (Stamp, error) {
-	if err := unpack(root, to); err != nil {
+func ExtractExecutable(root, to string) (Stamp, error) {
+	if err := copyFromSquashfs(root, to); err != nil {
 		return Stamp{}, fmt.Errorf("unpack program: %w", err)
 	}
 	return ReadStamp(to)
 }
 
-func unpack(root, to string) error {
+func copyFromSquashfs(root, to string) error {
 	f, err := os.Open(root)
 	if err != nil {
 		return err
@@ -38,16 +38,16 @@ func unpack(root, to string) error {
 	if err != nil {
 		return err
 	}
-	program, err := files.Open(InRoot)
+	program, err := files.Open(ExePathInImage)
 	if err != nil {
 		return err
 	}
 	defer program.Close()
-	return write(to, program, 0o755)
+	return writeAndSync(to, program, 0o755)
 }
 
-// write puts a file on the disk.
-func write(path string, content io.Reader, mode fs.FileMode) error {
+// writeAndSync puts a file on the disk.
+func writeAndSync(path string, content io.Reader, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, mode)
 	if err != nil {
 		return err

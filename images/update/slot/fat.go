@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// files are those of a card's FAT, by their names with slashes.
-type files interface {
+// bootFS are those of a card's FAT, by their names with slashes.
+type bootFS interface {
 	fs.FS
 	// create writes a file that nothing needs yet. When the power is cut, its beginning may be there.
 	create(name string, content []byte) error
@@ -20,19 +20,23 @@ type files interface {
 	remove(name string) error
 }
 
-// fat is where the FAT is mounted.
-type fat string
+// mountedFAT is where the FAT is mounted.
+type mountedFAT string
 
-var _ files = fat("")
+var _ bootFS = mountedFAT("")
 
-func (f fat) path(name string) string { return filepath.Join(string(f), filepath.FromSlash(name)) }
+func (f mountedFAT) path(name string) string {
+	return filepath.Join(string(f), filepath.FromSlash(name))
+}
 
 // Open implements fs.FS.
-func (f fat) Open(name string) (fs.File, error) { return os.DirFS(string(f)).Open(name) }
+func (f mountedFAT) Open(name string) (fs.File, error) { return os.DirFS(string(f)).Open(name) }
 
-func (f fat) create(name string, content []byte) error { return f.write(name, os.O_TRUNC, content) }
+func (f mountedFAT) create(name string, content []byte) error {
+	return f.writeAndSync(name, os.O_TRUNC, content)
+}
 
-func (f fat) write(name string, flag int, content []byte) error {
+func (f mountedFAT) writeAndSync(name string, flag int, content []byte) error {
 	file, err := os.OpenFile(f.path(name), os.O_CREATE|os.O_WRONLY|flag, 0o600)
 	if err != nil {
 		return err
@@ -41,12 +45,12 @@ func (f fat) write(name string, flag int, content []byte) error {
 	return errors.Join(err, file.Sync(), file.Close(), f.syncDir(name))
 }
 
-func (f fat) replace(name string, content []byte) error {
-	fresh := f.unused(name)
-	if err := f.write(fresh, os.O_EXCL, content); err != nil {
+func (f mountedFAT) replace(name string, content []byte) error {
+	tmp := f.unusedTempName(name)
+	if err := f.writeAndSync(tmp, os.O_EXCL, content); err != nil {
 		return err
 	}
-	if err := os.Rename(f.path(fresh), f.path(name)); err != nil {
+	if err := os.Rename(f.path(tmp), f.path(name)); err != nil {
 		return err
 	}
 	// On a FAT, size and place of a file stand beside its name: until it is synced under the
@@ -58,18 +62,18 @@ func (f fat) replace(name string, content []byte) error {
 	return errors.Join(file.Sync(), file.Close(), f.syncDir(name))
 }
 
-// unused is a name beside that of a file. What a cut left there is not touched: on a FAT it may
+// unusedTempName is a name beside that of a file. What a cut left there is not touched: on a FAT it may
 // lead to the very place of the file that it was to replace.
-func (f fat) unused(name string) string {
+func (f mountedFAT) unusedTempName(name string) string {
 	for n := 0; ; n++ {
-		fresh := fmt.Sprintf("%s.%d", name, n)
-		if _, err := os.Lstat(f.path(fresh)); err != nil {
-			return fresh
+		tmp := fmt.Sprintf("%s.%d", name, n)
+		if _, err := os.Lstat(f.path(tmp)); err != nil {
+			return tmp
 		}
 	}
 }
 
-func (f fat) remove(name string) error {
+func (f mountedFAT) remove(name string) error {
 	if err := os.Remove(f.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -77,7 +81,7 @@ func (f fat) remove(name string) error {
 }
 
 // syncDir puts the names in the folder of a file on the disk.
-func (f fat) syncDir(name string) error {
+func (f mountedFAT) syncDir(name string) error {
 	d, err := os.Open(filepath.Dir(f.path(name)))
 	if err != nil {
 		return err

@@ -13,107 +13,107 @@ import (
 	"redhen/images/layout"
 )
 
-// Pi is the firmware of a Raspberry Pi: config.txt names the folder of the system that
+// PiLoader is the firmware of a Raspberry Pi: config.txt names the folder of the system that
 // starts, tryboot.txt that of the one that a restart with the argument "0 tryboot"
 // starts, once
 // (https://www.raspberrypi.com/documentation/computers/raspberry-pi.html, "fail-safe OS updates").
 //
 // This half was not tried on hardware: no emulator has this firmware. The stories of the
 // tests run it on a model made from that documentation.
-type Pi struct {
-	files
-	running layout.Slot
-	reboot  func(command string) error
-	tree    fs.FS // the device tree; nil: it is not asked
+type PiLoader struct {
+	bootFS
+	running    layout.Slot
+	reboot     func(command string) error
+	deviceTree fs.FS // the device tree; nil: it is not asked
 }
 
-var _ Loader = (*Pi)(nil)
+var _ Loader = (*PiLoader)(nil)
 
-// NewPi returns the loader whose FAT is mounted at dir.
-func NewPi(dir string, running layout.Slot) *Pi {
-	return &Pi{files: fat(dir), running: running, reboot: reboot}
+// NewPiLoader returns the loader whose FAT is mounted at dir.
+func NewPiLoader(dir string, running layout.Slot) *PiLoader {
+	return &PiLoader{bootFS: mountedFAT(dir), running: running, reboot: reboot}
 }
 
-// prefix is the key in config.txt that says which slot starts.
-const prefix = "os_prefix="
+// osPrefixKey is the key in config.txt that says which slot starts.
+const osPrefixKey = "os_prefix="
 
-// watched has the firmware start the board's watchdog before the kernel: one that hangs, or
+// watchdogConfigLines has the firmware start the board's watchdog before the kernel: one that hangs, or
 // whose first program does not take the watchdog over in time, is restarted. The first is for
 // the firmware of before July 2025. The time is long: before, a first start writes up to a
 // gigabyte for the file system of a large card.
-var watched = []string{"dtparam=watchdog=on", "kernel_watchdog_timeout=300"}
+var watchdogConfigLines = []string{"dtparam=watchdog=on", "kernel_watchdog_timeout=300"}
 
-// connector switches on the PCIe connector of a Raspberry Pi 5, for NVMe disks: the firmware does
+// pcieConfigLines switches on the PCIe connector of a Raspberry Pi 5, for NVMe disks: the firmware does
 // that only for boards that say what they are (HAT+). It stands first in config.txt, where no filter
 // or overlay is in force, and where whatever people write comes after it and so counts.
-const connector = "[pi5]\ndtparam=pciex1=on\n[all]\n"
+const pcieConfigLines = "[pi5]\ndtparam=pciex1=on\n[all]\n"
 
-// connectorSet finds a line that switches the connector on or off, by either of its names.
-var connectorSet = regexp.MustCompile(`(?m)^\s*dtparam=(.*,)?(pciex1|nvme)\b`)
+// pcieSettingRegexp finds a line that switches the connector on or off, by either of its names.
+var pcieSettingRegexp = regexp.MustCompile(`(?m)^\s*dtparam=(.*,)?(pciex1|nvme)\b`)
 
-// PiConfig returns the config.txt of a new card.
-func PiConfig(s layout.Slot) []byte {
-	return fmt.Appendf([]byte(connector), "# redhen changes the next line when it updates itself; what you add below it stays.\n"+
+// DefaultPiConfig returns the config.txt of a new card.
+func DefaultPiConfig(s layout.Slot) []byte {
+	return fmt.Appendf([]byte(pcieConfigLines), "# redhen changes the next line when it updates itself; what you add below it stays.\n"+
 		"%s%s/\n%s\nkernel=%s\narm_64bit=1\narm_control=0x200\nenable_uart=1\ndisable_splash=1\n",
-		prefix, s.Dir(), strings.Join(watched, "\n"), layout.KernelName)
+		osPrefixKey, s.KernelDir(), strings.Join(watchdogConfigLines, "\n"), layout.KernelFile)
 }
 
-// trialFirmware is the first firmware of a Raspberry Pi 4 that was made for everybody and
+// minTrybootFirmwareDate is the first firmware of a Raspberry Pi 4 that was made for everybody and
 // starts a slot on trial (raspberrypi/rpi-eeprom, release notes of firmware-2711, 2021-04-19).
-var trialFirmware = time.Date(2021, 3, 18, 0, 0, 0, 0, time.UTC)
+var minTrybootFirmwareDate = time.Date(2021, 3, 18, 0, 0, 0, 0, time.UTC)
 
-// CanTry implements Loader. Only the Pi 4 can have firmware of its own that is too old: what
+// CheckTrialSupport implements Loader. Only the Pi 4 can have firmware of its own that is too old: what
 // older ones start from is on the card, and newer ones were never without it.
-func (p *Pi) CanTry() error {
+func (p *PiLoader) CheckTrialSupport() error {
 	if !p.hasChip("bcm2711") {
 		return nil
 	}
-	built, err := fs.ReadFile(p.tree, "chosen/bootloader/build-timestamp")
+	built, err := fs.ReadFile(p.deviceTree, "chosen/bootloader/build-timestamp")
 	if err != nil || len(built) != 4 {
-		return ErrFirmware // the oldest do not say
+		return ErrFirmwareTooOld // the oldest do not say
 	}
-	if at := time.Unix(int64(binary.BigEndian.Uint32(built)), 0); at.Before(trialFirmware) {
-		return fmt.Errorf("%w: it is from %s", ErrFirmware, at.UTC().Format(time.DateOnly))
+	if at := time.Unix(int64(binary.BigEndian.Uint32(built)), 0); at.Before(minTrybootFirmwareDate) {
+		return fmt.Errorf("%w: it is from %s", ErrFirmwareTooOld, at.UTC().Format(time.DateOnly))
 	}
 	return nil
 }
 
 // hasChip reports whether the board is known to have a processor.
-func (p *Pi) hasChip(name string) bool {
-	if p.tree == nil {
+func (p *PiLoader) hasChip(name string) bool {
+	if p.deviceTree == nil {
 		return false
 	}
-	compatible, err := fs.ReadFile(p.tree, "compatible")
+	compatible, err := fs.ReadFile(p.deviceTree, "compatible")
 	return err == nil && strings.Contains(string(compatible), "brcm,"+name)
 }
 
-// Running implements Loader.
-func (p *Pi) Running() layout.Slot { return p.running }
+// RunningSlot implements Loader.
+func (p *PiLoader) RunningSlot() layout.Slot { return p.running }
 
 // OnTrial implements Loader.
-func (p *Pi) OnTrial() (bool, error) {
+func (p *PiLoader) OnTrial() (bool, error) {
 	b, err := fs.ReadFile(p, layout.ConfigTxt)
 	if err != nil {
 		return false, fmt.Errorf("look at the slots: %w", err)
 	}
 	for line := range strings.Lines(string(b)) {
-		if v, ok := strings.CutPrefix(strings.TrimSpace(line), prefix); ok {
-			return v != p.running.Dir()+"/", nil
+		if v, ok := strings.CutPrefix(strings.TrimSpace(line), osPrefixKey); ok {
+			return v != p.running.KernelDir()+"/", nil
 		}
 	}
 	return false, nil
 }
 
-// Returned implements Loader: while tryboot.txt is there, each restart asks for it.
-func (p *Pi) Returned() error {
+// DiscardFailedTrial implements Loader: while tryboot.txt is there, each restart asks for it.
+func (p *PiLoader) DiscardFailedTrial() error {
 	if err := p.remove(layout.TrybootTxt); err != nil {
 		return fmt.Errorf("forget the slot that was tried: %w", err)
 	}
 	return nil
 }
 
-// Clear implements Loader.
-func (p *Pi) Clear() error {
+// DisableInactiveSlot implements Loader.
+func (p *PiLoader) DisableInactiveSlot() error {
 	if err := p.remove(layout.TrybootTxt); err != nil {
 		return fmt.Errorf("clear slot: %w", err)
 	}
@@ -123,13 +123,13 @@ func (p *Pi) Clear() error {
 	return nil
 }
 
-// Try implements Loader.
-func (p *Pi) Try(_, line string) error {
+// ScheduleTrial implements Loader.
+func (p *PiLoader) ScheduleTrial(_, cmdline string) error {
 	other := p.running.Other()
-	if err := p.create(path.Join(other.Dir(), layout.CmdlineTxt), []byte(line+"\n")); err != nil {
+	if err := p.create(path.Join(other.KernelDir(), layout.CmdlineTxt), []byte(cmdline+"\n")); err != nil {
 		return fmt.Errorf("try slot: %w", err)
 	}
-	b, err := p.config(other)
+	b, err := p.configForSlot(other)
 	if err == nil {
 		err = p.create(layout.TrybootTxt, b)
 	}
@@ -139,26 +139,26 @@ func (p *Pi) Try(_, line string) error {
 	return nil
 }
 
-// config returns config.txt as it is, but for the slot, and with the watchdog and a Pi 5's
+// configForSlot returns config.txt as it is, but for the slot, and with the watchdog and a Pi 5's
 // connector where they were not decided upon.
-func (p *Pi) config(s layout.Slot) ([]byte, error) {
+func (p *PiLoader) configForSlot(s layout.Slot) ([]byte, error) {
 	b, err := fs.ReadFile(p, layout.ConfigTxt)
 	if err != nil {
 		return nil, err
 	}
 	var out strings.Builder
-	if p.hasChip("bcm2712") && !connectorSet.Match(b) {
-		out.WriteString(connector)
+	if p.hasChip("bcm2712") && !pcieSettingRegexp.Match(b) {
+		out.WriteString(pcieConfigLines)
 	}
 	found := false
 	for line := range strings.Lines(string(b)) {
-		if !strings.HasPrefix(strings.TrimSpace(line), prefix) {
+		if !strings.HasPrefix(strings.TrimSpace(line), osPrefixKey) {
 			out.WriteString(line)
 			continue
 		}
-		out.WriteString(prefix + s.Dir() + "/\n")
+		out.WriteString(osPrefixKey + s.KernelDir() + "/\n")
 		if !found {
-			out.WriteString(unwatched(string(b)))
+			out.WriteString(missingWatchdogLines(string(b)))
 		}
 		found = true
 	}
@@ -168,9 +168,9 @@ func (p *Pi) config(s layout.Slot) ([]byte, error) {
 	return []byte(out.String()), nil
 }
 
-// unwatched are the lines about the watchdog that a config.txt lacks.
-func unwatched(config string) (lines string) {
-	for _, line := range watched {
+// missingWatchdogLines are the lines about the watchdog that a config.txt lacks.
+func missingWatchdogLines(config string) (lines string) {
+	for _, line := range watchdogConfigLines {
 		if key := line[:strings.LastIndex(line, "=")+1]; !strings.Contains(config, key) {
 			lines += line + "\n"
 		}
@@ -179,12 +179,12 @@ func unwatched(config string) (lines string) {
 }
 
 // Confirm implements Loader.
-func (p *Pi) Confirm() error {
+func (p *PiLoader) Confirm() error {
 	trial, err := p.OnTrial()
 	if err != nil || !trial {
 		return err
 	}
-	b, err := p.config(p.running)
+	b, err := p.configForSlot(p.running)
 	if err == nil {
 		err = p.replace(layout.ConfigTxt, b)
 	}
@@ -198,9 +198,9 @@ func (p *Pi) Confirm() error {
 }
 
 // Restart implements Loader. A slot on trial does not ask for itself again.
-func (p *Pi) Restart() error {
-	_, missing := fs.Stat(p, layout.TrybootTxt)
-	if trial, err := p.OnTrial(); missing != nil || err != nil || trial {
+func (p *PiLoader) Restart() error {
+	_, statErr := fs.Stat(p, layout.TrybootTxt)
+	if trial, err := p.OnTrial(); statErr != nil || err != nil || trial {
 		return p.reboot("")
 	}
 	return p.reboot("0 tryboot")

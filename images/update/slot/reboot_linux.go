@@ -5,8 +5,8 @@ import (
 	"unsafe"
 )
 
-// rebootWith restarts with an argument for the firmware (reboot(2), LINUX_REBOOT_CMD_RESTART2).
-func rebootWith(command string) error {
+// rebootWithCommand restarts with an argument for the firmware (reboot(2), LINUX_REBOOT_CMD_RESTART2).
+func rebootWithCommand(command string) error {
 	b, err := syscall.BytePtrFromString(command)
 	if err != nil {
 		return err

@@ -15,20 +15,20 @@ import (
 
 // Loader is the boot loader of a box.
 type Loader interface {
-	// Running is the slot that runs.
-	Running() layout.Slot
+	// RunningSlot is the slot that runs.
+	RunningSlot() layout.Slot
 	// OnTrial reports whether the running slot has yet to be confirmed.
 	OnTrial() (bool, error)
-	// Returned is to be called once after each start of a slot that is not on trial: what was
+	// DiscardFailedTrial is to be called once after each start of a slot that is not on trial: what was
 	// tried before, and did not do well, is started by no later restart.
-	Returned() error
-	// CanTry says why this board cannot start a slot on trial; nil: it can.
-	CanTry() error
-	// Clear has the slot that does not run start no more, so that it can be written.
-	Clear() error
-	// Try has the slot that does not run, with its kernel and command line in place,
+	DiscardFailedTrial() error
+	// CheckTrialSupport says why this board cannot start a slot on trial; nil: it can.
+	CheckTrialSupport() error
+	// DisableInactiveSlot has the slot that does not run start no more, so that it can be written.
+	DisableInactiveSlot() error
+	// ScheduleTrial has the slot that does not run, with its kernel and command line in place,
 	// start at the next Restart. Unless it confirms itself, the other one is back then.
-	Try(release, line string) error
+	ScheduleTrial(release, cmdline string) error
 	// Confirm has the running slot start from now on.
 	Confirm() error
 	// Restart restarts the box, whose programs have been put down. A slot that is on
@@ -36,27 +36,27 @@ type Loader interface {
 	Restart() error
 }
 
-// ErrFirmware says that the firmware of the board itself starts no slot on trial.
-var ErrFirmware = errors.New("the firmware of this board is too old to start a slot on trial")
+// ErrFirmwareTooOld says that the firmware of the board itself starts no slot on trial.
+var ErrFirmwareTooOld = errors.New("the firmware of this board is too old to start a slot on trial")
 
 // ErrNoSlots says that this computer does not run from a card with slots.
 var ErrNoSlots = errors.New("this computer does not run from a redhen card")
 
 // Open returns the loader of the running box. The error is ErrNoSlots on other computers.
 func Open() (Loader, error) {
-	line, err := os.ReadFile("/proc/cmdline")
+	cmdline, err := os.ReadFile("/proc/cmdline")
 	if err != nil {
 		return nil, fmt.Errorf("find the slot: %w", err)
 	}
-	running, ok := layout.SlotOf(string(line))
+	running, ok := layout.SlotFromCmdline(string(cmdline))
 	if !ok {
 		return nil, ErrNoSlots
 	}
 	if _, err := os.Stat("/sys/firmware/efi"); err == nil {
-		return NewUEFI(layout.BootDir, running), nil
+		return NewUEFILoader(layout.BootDir, running), nil
 	}
-	p := NewPi(layout.BootDir, running)
-	p.tree = os.DirFS("/proc/device-tree")
+	p := NewPiLoader(layout.BootDir, running)
+	p.deviceTree = os.DirFS("/proc/device-tree")
 	return p, nil
 }
 
@@ -66,5 +66,5 @@ func reboot(command string) error {
 	if command == "" {
 		return syscall.Reboot(syscall.LINUX_REBOOT_CMD_RESTART)
 	}
-	return rebootWith(command)
+	return rebootWithCommand(command)
 }

@@ -7,54 +7,54 @@ import (
 	"redhen/images/layout"
 )
 
-// UEFI is systemd-boot with boot counting (https://systemd.io/AUTOMATIC_BOOT_ASSESSMENT):
+// UEFILoader is systemd-boot with boot counting (https://systemd.io/AUTOMATIC_BOOT_ASSESSMENT):
 // the name of an entry bears how often it may still be tried. Entries without tries left
 // come last. Of the others, version 250 starts the one whose file name is the largest, and
 // later ones that with the largest version, so that both bear the entry's generation.
-type UEFI struct {
-	files
+type UEFILoader struct {
+	bootFS
 	running layout.Slot
 	reboot  func(command string) error
 }
 
-var _ Loader = (*UEFI)(nil)
+var _ Loader = (*UEFILoader)(nil)
 
-// tries is how often a slot on trial is started before it is given up: a power cut
+// maxTrialBoots is how often a slot on trial is started before it is given up: a power cut
 // uses one up, too. systemd-boot 250 reads only one digit.
-const tries = 3
+const maxTrialBoots = 3
 
-// NewUEFI returns the loader whose FAT is mounted at dir.
-func NewUEFI(dir string, running layout.Slot) *UEFI {
-	return &UEFI{fat(dir), running, reboot}
+// NewUEFILoader returns the loader whose FAT is mounted at dir.
+func NewUEFILoader(dir string, running layout.Slot) *UEFILoader {
+	return &UEFILoader{mountedFAT(dir), running, reboot}
 }
 
-func (u *UEFI) entries() (entries, error) { return readEntries(u) }
+func (u *UEFILoader) readEntries() (bootEntries, error) { return readBootEntries(u) }
 
-// Running implements Loader.
-func (u *UEFI) Running() layout.Slot { return u.running }
+// RunningSlot implements Loader.
+func (u *UEFILoader) RunningSlot() layout.Slot { return u.running }
 
-// CanTry implements Loader.
-func (u *UEFI) CanTry() error { return nil }
+// CheckTrialSupport implements Loader.
+func (u *UEFILoader) CheckTrialSupport() error { return nil }
 
 // OnTrial implements Loader.
-func (u *UEFI) OnTrial() (bool, error) {
-	all, err := u.entries()
+func (u *UEFILoader) OnTrial() (bool, error) {
+	all, err := u.readEntries()
 	if err != nil {
 		return false, fmt.Errorf("look at the slots: %w", err)
 	}
-	return all.trial(u.running), nil
+	return all.isOnTrial(u.running), nil
 }
 
-// Returned implements Loader: of what did not do well, the tries are used up.
-func (u *UEFI) Returned() error { return nil }
+// DiscardFailedTrial implements Loader: of what did not do well, the tries are used up.
+func (u *UEFILoader) DiscardFailedTrial() error { return nil }
 
-// Clear implements Loader.
-func (u *UEFI) Clear() error {
-	all, err := u.entries()
+// DisableInactiveSlot implements Loader.
+func (u *UEFILoader) DisableInactiveSlot() error {
+	all, err := u.readEntries()
 	if err != nil {
 		return fmt.Errorf("clear slot: %w", err)
 	}
-	if all.trial(u.running) {
+	if all.isOnTrial(u.running) {
 		return errors.New("clear slot: it is the one that is known to work")
 	}
 	for _, e := range all {
@@ -67,40 +67,40 @@ func (u *UEFI) Clear() error {
 	return nil
 }
 
-// Try implements Loader.
-func (u *UEFI) Try(release, line string) error {
-	if err := u.Clear(); err != nil {
+// ScheduleTrial implements Loader.
+func (u *UEFILoader) ScheduleTrial(release, cmdline string) error {
+	if err := u.DisableInactiveSlot(); err != nil {
 		return err
 	}
-	all, err := u.entries()
+	all, err := u.readEntries()
 	if err != nil {
 		return fmt.Errorf("try slot: %w", err)
 	}
-	fresh := newEntry(u.running.Other(), release, all.last()+1, line)
-	fresh.count = fmt.Sprintf("+%d", tries)
-	if err := u.create(fresh.path(), fresh.content); err != nil {
+	trialEntry := newBootEntry(u.running.Other(), release, all.maxGeneration()+1, cmdline)
+	trialEntry.bootCounter = fmt.Sprintf("+%d", maxTrialBoots)
+	if err := u.create(trialEntry.path(), trialEntry.content); err != nil {
 		return fmt.Errorf("try slot: %w", err)
 	}
 	return nil
 }
 
 // Confirm implements Loader. The slot gets a new entry before it loses the counted one.
-func (u *UEFI) Confirm() error {
-	all, err := u.entries()
-	if err != nil || !all.trial(u.running) {
+func (u *UEFILoader) Confirm() error {
+	all, err := u.readEntries()
+	if err != nil || !all.isOnTrial(u.running) {
 		return err
 	}
-	own := all.newest(u.running)
-	if err := u.create(own.confirmed(all).path(), own.confirmed(all).content); err != nil {
+	current := all.newestFor(u.running)
+	if err := u.create(current.asConfirmed(all).path(), current.asConfirmed(all).content); err != nil {
 		return fmt.Errorf("confirm slot: %w", err)
 	}
-	return u.removeCounted(all, "")
+	return u.removeTrialEntries(all, "")
 }
 
-// removeCounted removes the entries of the running slot that are on trial, but for one.
-func (u *UEFI) removeCounted(all entries, but string) error {
+// removeTrialEntries removes the entries of the running slot that are on trial, but for one.
+func (u *UEFILoader) removeTrialEntries(all bootEntries, except string) error {
 	for _, e := range all {
-		if e.slot == u.running && e.count != "" && e.path() != but {
+		if e.slot == u.running && e.bootCounter != "" && e.path() != except {
 			if err := u.remove(e.path()); err != nil {
 				return fmt.Errorf("remove entry: %w", err)
 			}
@@ -110,20 +110,20 @@ func (u *UEFI) removeCounted(all entries, but string) error {
 }
 
 // Restart implements Loader.
-func (u *UEFI) Restart() error {
-	return errors.Join(u.giveUp(), u.reboot("")) // without the first its tries run out
+func (u *UEFILoader) Restart() error {
+	return errors.Join(u.abandonTrial(), u.reboot("")) // without the first its tries run out
 }
 
-// giveUp leaves the running slot no tries, if it is on trial.
-func (u *UEFI) giveUp() error {
-	all, err := u.entries()
-	if err != nil || !all.trial(u.running) {
+// abandonTrial leaves the running slot no tries, if it is on trial.
+func (u *UEFILoader) abandonTrial() error {
+	all, err := u.readEntries()
+	if err != nil || !all.isOnTrial(u.running) {
 		return err
 	}
-	failed := all.newest(u.running)
-	failed.count = fmt.Sprintf("+0-%d", tries)
+	failed := all.newestFor(u.running)
+	failed.bootCounter = fmt.Sprintf("+0-%d", maxTrialBoots)
 	if err := u.create(failed.path(), failed.content); err != nil {
 		return err
 	}
-	return u.removeCounted(all, failed.path())
+	return u.removeTrialEntries(all, failed.path())
 }

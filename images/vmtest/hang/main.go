@@ -12,20 +12,20 @@ import (
 )
 
 func main() {
-	const runs = layout.DataDir + "/runs" // a byte for each
-	earlier, _ := os.ReadFile(runs)       // none at first
-	if err := os.WriteFile(runs, append(earlier, '.'), 0o600); err != nil {
+	const runCountFile = layout.DataDir + "/runs" // a byte for each
+	earlier, _ := os.ReadFile(runCountFile)       // none at first
+	if err := os.WriteFile(runCountFile, append(earlier, '.'), 0o600); err != nil {
 		os.Exit(1)
 	}
 	begin := time.Now()
-	deaf := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	handler := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if len(earlier) == 1 || len(earlier) == 0 && time.Since(begin) > 30*time.Second {
 			select {}
 		}
-		_, hung := layout.ReadHung(os.DirFS("/"))
+		_, hung := layout.ReadHangMarker(os.DirFS("/"))
 		fmt.Fprintf(w, "run %d, after a hang: %t\n", len(earlier)+1, hung)
 	})
-	if err := http.ListenAndServe(":80", deaf); err != nil {
+	if err := http.ListenAndServe(":80", handler); err != nil {
 		os.Exit(1)
 	}
 }

@@ -7,10 +7,10 @@ import (
 )
 
 func main() {
-	ill := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	handler := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "ill", http.StatusServiceUnavailable)
 	})
-	if err := http.ListenAndServe(":80", ill); err != nil {
+	if err := http.ListenAndServe(":80", handler); err != nil {
 		os.Exit(1)
 	}
 }

@@ -18,16 +18,16 @@ import (
 	"redhen/images/build/debian"
 )
 
-// kernel is Debian's, with the modules that the lab wants in the order in which they are
+// debianKernel is Debian's, with the modules that the lab wants in the order in which they are
 // loaded. A module that is built in is none.
-type kernel struct {
-	path    string // of the kernel
-	order   []string
-	modules map[string][]byte // by name without ending
+type debianKernel struct {
+	imagePath string // of the kernel
+	loadOrder []string
+	modules   map[string][]byte // by name without ending
 }
 
-// wanted are the modules that the lab asks for; what they need comes by itself.
-func wanted() []string {
+// requiredModules are the modules that the lab asks for; what they need comes by itself.
+func requiredModules() []string {
 	return []string{
 		"virtio_pci", "virtio_blk", "virtio_rng", "squashfs", "ext4", "crc32c_generic", "vfat", "nls_cp437", "nls_ascii", "nls_utf8", "nls_iso8859-1",
 		"aes_generic", "ctr", "ccm", "gcm", "cmac", "af_packet", "mac80211_hwsim",
@@ -35,20 +35,20 @@ func wanted() []string {
 }
 
 // fetchKernel gets the kernel into a folder, once.
-func fetchKernel(ctx context.Context, dir string) (*kernel, error) {
+func fetchKernel(ctx context.Context, dir string) (*debianKernel, error) {
 	done := filepath.Join(dir, "done")
 	if _, err := os.Stat(done); err != nil {
-		s := &debian.Store{Unpinned: true}
-		meta, err := s.Get(ctx, "amd64", "linux-image-amd64")
+		s := &debian.PackageStore{IgnorePins: true}
+		meta, err := s.Fetch(ctx, "amd64", "linux-image-amd64")
 		if err != nil {
 			return nil, err
 		}
-		depends, err := debian.About(ctx, meta[0], "Depends")
+		depends, err := debian.ControlField(ctx, meta[0], "Depends")
 		if err != nil {
 			return nil, err
 		}
 		name, _, _ := strings.Cut(depends, " ")
-		image, err := s.Get(ctx, "amd64", name)
+		image, err := s.Fetch(ctx, "amd64", name)
 		if err != nil {
 			return nil, err
 		}
@@ -66,37 +66,37 @@ func fetchKernel(ctx context.Context, dir string) (*kernel, error) {
 	if err != nil || len(found) != 1 {
 		return nil, fmt.Errorf("the kernel's package has %d kernels", len(found))
 	}
-	k := &kernel{path: found[0], modules: map[string][]byte{}}
-	return k, k.collect(dir)
+	k := &debianKernel{imagePath: found[0], modules: map[string][]byte{}}
+	return k, k.collectModules(dir)
 }
 
-// collect finds the wanted modules and what they need.
-func (k *kernel) collect(dir string) error {
+// collectModules finds the wanted modules and what they need.
+func (k *debianKernel) collectModules(dir string) error {
 	files := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if name, _, ok := strings.Cut(filepath.Base(path), ".ko"); ok && err == nil && !d.IsDir() {
-			files[moduleName(name)] = path
+			files[normalizeModuleName(name)] = path
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	for _, name := range wanted() {
-		if err := k.add(moduleName(name), files); err != nil {
+	for _, name := range requiredModules() {
+		if err := k.addModule(normalizeModuleName(name), files); err != nil {
 			return err
 		}
 	}
-	if !slices.Contains(k.order, "mac80211_hwsim") {
+	if !slices.Contains(k.loadOrder, "mac80211_hwsim") {
 		return errors.New("the kernel has no simulated radios")
 	}
 	return nil
 }
 
-func moduleName(s string) string { return strings.ReplaceAll(s, "-", "_") }
+func normalizeModuleName(s string) string { return strings.ReplaceAll(s, "-", "_") }
 
-// add adds a module after those that it needs.
-func (k *kernel) add(name string, files map[string]string) error {
+// addModule adds a module after those that it needs.
+func (k *debianKernel) addModule(name string, files map[string]string) error {
 	path, ok := files[name]
 	if _, have := k.modules[name]; have || !ok {
 		return nil
@@ -114,22 +114,22 @@ func (k *kernel) add(name string, files map[string]string) error {
 			return err
 		}
 	}
-	needs, err := needsOf(b)
+	deps, err := moduleDependencies(b)
 	if err != nil {
 		return fmt.Errorf("module %s: %w", name, err)
 	}
 	k.modules[name] = b
-	for _, n := range needs {
-		if err := k.add(moduleName(n), files); err != nil {
+	for _, n := range deps {
+		if err := k.addModule(normalizeModuleName(n), files); err != nil {
 			return err
 		}
 	}
-	k.order = append(k.order, name)
+	k.loadOrder = append(k.loadOrder, name)
 	return nil
 }
 
-// needsOf reads from a module which others it needs.
-func needsOf(module []byte) ([]string, error) {
+// moduleDependencies reads from a module which others it needs.
+func moduleDependencies(module []byte) ([]string, error) {
 	f, err := elf.NewFile(bytes.NewReader(module))
 	if err != nil {
 		return nil, err
@@ -150,29 +150,29 @@ func needsOf(module []byte) ([]string, error) {
 	return nil, nil
 }
 
-// archive writes files as the kernel takes its first root: cpio, "newc"
+// cpioArchive writes files as the kernel takes its first root: cpio, "newc"
 // (linux/Documentation/driver-api/early-userspace/buffer-format.rst).
-type archive struct {
+type cpioArchive struct {
 	bytes.Buffer
-	dirs map[string]bool
+	writtenDirs map[string]bool
 }
 
 const (
-	folderMode  = 0o040755
-	programMode = 0o100755
+	dirMode        = 0o040755
+	executableMode = 0o100755
 )
 
-func (a *archive) put(name string, content []byte) {
+func (a *cpioArchive) addFile(name string, content []byte) {
 	for i, r := range name {
-		if dir := name[:i]; r == '/' && !a.dirs[dir] {
-			a.dirs[dir] = true
-			a.entry(dir, folderMode, nil)
+		if dir := name[:i]; r == '/' && !a.writtenDirs[dir] {
+			a.writtenDirs[dir] = true
+			a.writeEntry(dir, dirMode, nil)
 		}
 	}
-	a.entry(name, programMode, content)
+	a.writeEntry(name, executableMode, content)
 }
 
-func (a *archive) entry(name string, mode int, content []byte) {
+func (a *cpioArchive) writeEntry(name string, mode int, content []byte) {
 	fmt.Fprintf(a, "070701%08X%08X%08X%08X%08X%08X%08X%08X%08X%08X%08X%08X%08X%s\x00",
 		0, mode, 0, 0, 1, 0, len(content), 0, 0, 0, 0, len(name)+1, 0, name)
 	a.pad()
@@ -180,10 +180,10 @@ func (a *archive) entry(name string, mode int, content []byte) {
 	a.pad()
 }
 
-func (a *archive) pad() { a.Write(make([]byte, -a.Len()&3)) }
+func (a *cpioArchive) pad() { a.Write(make([]byte, -a.Len()&3)) }
 
-// end ends the archive.
-func (a *archive) end() []byte {
-	a.entry("TRAILER!!!", 0, nil)
+// finish ends the archive.
+func (a *cpioArchive) finish() []byte {
+	a.writeEntry("TRAILER!!!", 0, nil)
 	return a.Bytes()
 }

@@ -20,18 +20,18 @@ import (
 	"redhen/images/vmtest"
 )
 
-// lab is the machine that runs.
-type lab struct {
-	t     *testing.T
-	line  net.Conn
-	lines *bufio.Scanner
-	dir   string
+// labVM is the machine that runs.
+type labVM struct {
+	t       *testing.T
+	serial  net.Conn
+	scanner *bufio.Scanner
+	dir     string
 }
 
 // startLab bakes an image, and starts its box in the street.
-func startLab(t *testing.T) *lab {
+func startLab(t *testing.T) *labVM {
 	t.Helper()
-	for _, missing := range []string{vmtest.Missing(layout.AMD64), debian.Missing()} {
+	for _, missing := range []string{vmtest.MissingDependency(layout.AMD64), debian.MissingPrerequisite()} {
 		if missing != "" {
 			t.Fatalf("%s is not installed: make setup", missing)
 		}
@@ -46,43 +46,43 @@ func startLab(t *testing.T) *lab {
 	}
 	dir := t.TempDir()
 	disk := filepath.Join(dir, "disk")
-	tree, image := baked(t, dir)
-	if err := vmtest.Card(image, disk, 1<<30); err != nil {
+	tree, image := buildOrReuseImage(t, dir)
+	if err := vmtest.WriteCardImage(image, disk, 1<<30); err != nil {
 		t.Fatal(err)
 	}
-	first := filepath.Join(dir, "first")
-	if err := os.WriteFile(first, firstRoot(t, k, tree), 0o644); err != nil {
+	initramfs := filepath.Join(dir, "first")
+	if err := os.WriteFile(initramfs, buildInitramfs(t, k, tree), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	return run(t, dir, disk, k.path, first)
+	return startQEMU(t, dir, disk, k.imagePath, initramfs)
 }
 
-// baked returns a root as a folder and its image: those that the tests of vmtest left in
+// buildOrReuseImage returns a root as a folder and its image: those that the tests of vmtest left in
 // REDHEN_VM_KEPT, or new ones in dir.
-func baked(t *testing.T, dir string) (tree, image string) {
+func buildOrReuseImage(t *testing.T, dir string) (tree, image string) {
 	t.Helper()
-	if kept := os.Getenv("REDHEN_VM_KEPT"); kept != "" {
-		tree, image = filepath.Join(kept, string(layout.AMD64)+".tree"), filepath.Join(kept, string(layout.AMD64)+".img")
+	if keepDir := os.Getenv("REDHEN_VM_KEPT"); keepDir != "" {
+		tree, image = filepath.Join(keepDir, string(layout.AMD64)+".tree"), filepath.Join(keepDir, string(layout.AMD64)+".img")
 		if _, err := os.Stat(image); err == nil {
 			return tree, image
 		}
 	}
 	tree, image = filepath.Join(dir, "tree"), filepath.Join(dir, "image")
-	c, root := build.Config{Board: layout.AMD64, Module: "../../..", Out: dir, Release: "test", Number: 1_000_000_000}, filepath.Join(dir, "root")
-	if err := build.Tree(t.Context(), c, tree); err != nil {
+	c, root := build.Config{Board: layout.AMD64, ModuleDir: "../../..", OutputDir: dir, ReleaseName: "test", ReleaseNumber: 1_000_000_000}, filepath.Join(dir, "root")
+	if err := build.CreateRootTree(t.Context(), c, tree); err != nil {
 		t.Fatal(err)
 	}
-	if err := build.Root(t.Context(), c, tree, root); err != nil {
+	if err := build.PackRootFS(t.Context(), c, tree, root); err != nil {
 		t.Fatal(err)
 	}
-	if err := build.Assemble(t.Context(), c, root, image); err != nil {
+	if err := build.WriteImage(t.Context(), c, root, image); err != nil {
 		t.Fatal(err)
 	}
 	return tree, image
 }
 
-// firstRoot is what the machine starts from: the street, its programs, the modules.
-func firstRoot(t *testing.T, k *kernel, tree string) []byte {
+// buildInitramfs is what the machine starts from: the street, its programs, the modules.
+func buildInitramfs(t *testing.T, k *debianKernel, tree string) []byte {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "street")
 	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./labinit")
@@ -90,13 +90,13 @@ func firstRoot(t *testing.T, k *kernel, tree string) []byte {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	a := &archive{dirs: map[string]bool{}}
+	a := &cpioArchive{writtenDirs: map[string]bool{}}
 	put := func(name, path string) {
 		b, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		a.put(name, b)
+		a.addFile(name, b)
 	}
 	put("init", program)
 	for _, pattern := range []string{"usr/sbin/*", "lib64/*", "usr/lib/x86_64-linux-gnu/*"} {
@@ -109,36 +109,36 @@ func firstRoot(t *testing.T, k *kernel, tree string) []byte {
 		}
 	}
 	order := ""
-	for _, name := range k.order {
-		a.put("modules/"+name, k.modules[name])
+	for _, name := range k.loadOrder {
+		a.addFile("modules/"+name, k.modules[name])
 		if name == "mac80211_hwsim" {
-			name += fmt.Sprintf(" radios=%d", Radios)
+			name += fmt.Sprintf(" radios=%d", NumRadios)
 		}
 		order += name + "\n"
 	}
-	a.put("modules/order", []byte(order))
-	return a.end()
+	a.addFile("modules/order", []byte(order))
+	return a.finish()
 }
 
-// run starts QEMU; it ends with the test.
-func run(t *testing.T, dir, disk, kernel, first string) *lab {
+// startQEMU starts QEMU; it ends with the test.
+func startQEMU(t *testing.T, dir, disk, kernel, initramfs string) *labVM {
 	t.Helper()
 	console, socket := filepath.Join(dir, "console"), filepath.Join(dir, "line")
 	cmd := exec.Command("qemu-system-x86_64", "-accel", "tcg,thread=single", "-cpu", "max", "-smp", "1", "-m", "1024",
 		"-nographic", "-monitor", "none", "-nic", "none", "-no-reboot",
 		"-drive", "file="+disk+",format=raw,if=virtio,cache=unsafe", "-device", "virtio-rng-pci",
-		"-kernel", kernel, "-initrd", first, "-append", layout.Cmdline(layout.AMD64, layout.A, "ttyS0,115200")+" quiet nokaslr mitigations=off",
+		"-kernel", kernel, "-initrd", initramfs, "-append", layout.Cmdline(layout.AMD64, layout.SlotA, "ttyS0,115200")+" quiet nokaslr mitigations=off",
 		"-serial", "file:"+console, "-serial", "unix:"+socket+",server=on,wait=off")
-	cmd.Args = append(cmd.Args, vmtest.Clock()...)
+	cmd.Args = append(cmd.Args, vmtest.ClockArgs()...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	l := &lab{t: t, dir: dir}
+	l := &labVM{t: t, dir: dir}
 	t.Cleanup(func() {
 		cmd.Process.Kill()
 		cmd.Wait() // it was killed
-		if l.line != nil {
-			l.line.Close()
+		if l.serial != nil {
+			l.serial.Close()
 		}
 		if b, _ := os.ReadFile(console); t.Failed() {
 			lines := strings.Split(string(b), "\n")
@@ -147,74 +147,74 @@ func run(t *testing.T, dir, disk, kernel, first string) *lab {
 	})
 	for range 100 {
 		var err error
-		if l.line, err = net.Dial("unix", socket); err == nil {
+		if l.serial, err = net.Dial("unix", socket); err == nil {
 			break
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	if l.line == nil {
+	if l.serial == nil {
 		t.Fatal("QEMU did not start")
 	}
-	l.lines = bufio.NewScanner(l.line)
-	l.lines.Buffer(nil, 4<<20)
-	l.line.SetDeadline(time.Now().Add(2 * patience))
-	for l.lines.Text() != Ready {
-		if !l.lines.Scan() {
-			t.Fatalf("the street does not come: %v", l.lines.Err())
+	l.scanner = bufio.NewScanner(l.serial)
+	l.scanner.Buffer(nil, 4<<20)
+	l.serial.SetDeadline(time.Now().Add(2 * defaultTimeout))
+	for l.scanner.Text() != ReadyLine {
+		if !l.scanner.Scan() {
+			t.Fatalf("the street does not come: %v", l.scanner.Err())
 		}
 	}
 	return l
 }
 
-// do has the street do something.
-func (l *lab) do(o Order) Answer {
+// send has the street do something.
+func (l *labVM) send(o Request) Response {
 	l.t.Helper()
 	b, err := json.Marshal(o)
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	l.line.SetDeadline(time.Now().Add(5 * time.Minute))
-	if _, err := l.line.Write(append(b, '\n')); err != nil {
+	l.serial.SetDeadline(time.Now().Add(5 * time.Minute))
+	if _, err := l.serial.Write(append(b, '\n')); err != nil {
 		l.t.Fatal(err)
 	}
-	if !l.lines.Scan() {
-		l.t.Fatalf("the street does not answer %s: %v", b, l.lines.Err())
+	if !l.scanner.Scan() {
+		l.t.Fatalf("the street does not answer %s: %v", b, l.scanner.Err())
 	}
-	var a Answer
-	if err := json.Unmarshal(l.lines.Bytes(), &a); err != nil {
-		l.t.Fatalf("%v: %q", err, l.lines.Text())
+	var a Response
+	if err := json.Unmarshal(l.scanner.Bytes(), &a); err != nil {
+		l.t.Fatalf("%v: %q", err, l.scanner.Text())
 	}
 	return a
 }
 
-// must is do for what has to succeed.
-func (l *lab) must(o Order) Answer {
+// mustSend is do for what has to succeed.
+func (l *labVM) mustSend(o Request) Response {
 	l.t.Helper()
-	a := l.do(o)
+	a := l.send(o)
 	if a.Err != "" {
-		l.t.Fatalf("%s %s%s: %s\n%s", o.Do, o.SSID, o.URL, a.Err, l.said())
+		l.t.Fatalf("%s %s%s: %s\n%s", o.Do, o.SSID, o.URL, a.Err, l.redhenLogTail())
 	}
 	return a
 }
 
-// said is the end of what redhen said.
-func (l *lab) said() string {
-	a := l.do(Order{Do: "log", URL: "/user/redhen"})
+// redhenLogTail is the end of what redhen said.
+func (l *labVM) redhenLogTail() string {
+	a := l.send(Request{Do: "log", URL: "/user/redhen"})
 	return a.Text[max(0, len(a.Text)-6000):] + a.Err
 }
 
-// until repeats an order until its answer is as wanted.
-func (l *lab) until(what string, patience time.Duration, o Order, fine func(Answer) bool) Answer {
+// pollUntil repeats an order until its answer is as wanted.
+func (l *labVM) pollUntil(what string, timeout time.Duration, o Request, cond func(Response) bool) Response {
 	l.t.Helper()
 	begin := time.Now()
 	for {
-		a := l.do(o)
-		if fine(a) {
+		a := l.send(o)
+		if cond(a) {
 			l.t.Logf("%s: after %.0f s", what, time.Since(begin).Seconds())
 			return a
 		}
-		if time.Since(begin) > patience {
-			l.t.Fatalf("%s: not within %v; last %+.500v\n%s", what, patience, a, l.said())
+		if time.Since(begin) > timeout {
+			l.t.Fatalf("%s: not within %v; last %+.500v\n%s", what, timeout, a, l.redhenLogTail())
 		}
 		time.Sleep(time.Second)
 	}

@@ -4,18 +4,18 @@
 // plays a phone.
 package wifilab
 
-// Radios of the lab's machine: the box has the first, the street the others. A network
+// NumRadios of the lab's machine: the box has the first, the street the others. A network
 // on radio n has the addresses 10.0.n.x.
 const (
-	Radios = 5
-	Phone  = 4
+	NumRadios  = 5
+	PhoneRadio = 4
 )
 
-// Ready is the line that the street says first: before it, the line is not the street's.
-const Ready = "the street is there"
+// ReadyLine is the line that the street says first: before it, the line is not the street's.
+const ReadyLine = "the street is there"
 
-// Order is what the street is to do.
-type Order struct {
+// Request is what the street is to do.
+type Request struct {
 	// Do is open, close: a network on Radio. scan: the names in reach. join, leave: the
 	// phone. lookup: the address of the name URL. get, post: a page. kill: the
 	// box's program of the name URL. read: the box's file URL. log: what the box's program URL said.
@@ -28,8 +28,8 @@ type Order struct {
 	Form  map[string]string `json:",omitempty"`
 }
 
-// Answer is what came of an Order.
-type Answer struct {
+// Response is what came of an Order.
+type Response struct {
 	Err      string   `json:",omitempty"`
 	Names    []string `json:",omitempty"`
 	Code     int      `json:",omitempty"` // of a page

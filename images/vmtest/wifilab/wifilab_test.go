@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestArchive(t *testing.T) {
-	a := &archive{dirs: map[string]bool{}}
-	a.put("usr/sbin/x", []byte("abc"))
-	b := a.end()
+func TestCPIOArchive(t *testing.T) {
+	a := &cpioArchive{writtenDirs: map[string]bool{}}
+	a.addFile("usr/sbin/x", []byte("abc"))
+	b := a.finish()
 	if len(b)%4 != 0 || bytes.Count(b, []byte("070701")) != 4 || !bytes.Contains(b, []byte("usr/sbin/x\x00")) {
 		t.Errorf("%q", b)
 	}

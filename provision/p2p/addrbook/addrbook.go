@@ -22,31 +22,31 @@ import (
 )
 
 const (
-	recordPurpose = "redhen address record"
-	maxRecord     = 2 << 10 // bytes, signed
-	maxAddrs      = 16      // in a record
-	maxBoxes      = 128     // members of a circle, and as many that left
+	recordSigningPurpose = "redhen address record"
+	maxRecordSize        = 2 << 10 // bytes, signed
+	maxAddrs             = 16      // in a record
+	maxBoxes             = 128     // members of a circle, and as many that left
 
-	// MaxRelays and MaxRented bound the relays in a record, those of the circle and others.
-	MaxRelays = 8
-	MaxRented = 2
+	// MaxMemberRelays and MaxRentedRelays bound the relays in a record, those of the circle and others.
+	MaxMemberRelays = 8
+	MaxRentedRelays = 2
 
-	// MaxBytes bounds the file, and what one box sends another.
-	MaxBytes = maxBoxes*maxRecord + 1024
+	// MaxBookSize bounds the file, and what one box sends another.
+	MaxBookSize = maxBoxes*maxRecordSize + 1024
 )
 
 var errBadRecord = errors.New("bad address record")
 
-// record says where a box can be reached. The box signs it; the newest wins.
-type record struct {
-	Box    ident.BoxID   `cbor:"1,keyasint"`
-	Seq    int64         `cbor:"2,keyasint"`           // milliseconds since 1970, always growing
-	Addrs  [][]byte      `cbor:"3,keyasint,omitempty"` // netip.AddrPort, for TCP and QUIC
-	Relays []ident.BoxID `cbor:"4,keyasint,omitempty"` // boxes that relay to it
-	Door   int64         `cbor:"5,keyasint,omitempty"` // strangers may come until; milliseconds since 1970
-	Open   uint16        `cbor:"6,keyasint,omitempty"` // a bit for each of Addrs where it was reached from outside
-	Wall   Wall          `cbor:"7,keyasint,omitempty"` // what keeps it from being reached; a newer one may be unknown
-	Rented []recordRelay `cbor:"8,keyasint,omitempty"` // relays that belong to no circle and relay to it
+// addrRecord says where a box can be reached. The box signs it; the newest wins.
+type addrRecord struct {
+	Box           ident.BoxID          `cbor:"1,keyasint"`
+	Seq           int64                `cbor:"2,keyasint"`           // milliseconds since 1970, always growing
+	Addrs         [][]byte             `cbor:"3,keyasint,omitempty"` // netip.AddrPort, for TCP and QUIC
+	MemberRelays  []ident.BoxID        `cbor:"4,keyasint,omitempty"` // boxes that relay to it
+	PairingUntil  int64                `cbor:"5,keyasint,omitempty"` // strangers may come until; milliseconds since 1970
+	ReachableMask uint16               `cbor:"6,keyasint,omitempty"` // a bit for each of Addrs where it was reached from outside
+	Obstacle      Obstacle             `cbor:"7,keyasint,omitempty"` // what keeps it from being reached; a newer one may be unknown
+	RentedRelays  []encodedRentedRelay `cbor:"8,keyasint,omitempty"` // relays that belong to no circle and relay to it
 }
 
 type signedRecord struct {
@@ -54,31 +54,31 @@ type signedRecord struct {
 	Sig    []byte `cbor:"2,keyasint"`
 }
 
-// entry is a verified record and its signed form.
-type entry struct {
-	record
-	addrs  []netip.AddrPort
-	rented []Rented
-	raw    []byte
+// verifiedRecord is a verified record and its signed form.
+type verifiedRecord struct {
+	addrRecord
+	addrs        []netip.AddrPort
+	rentedRelays []RentedRelay
+	raw          []byte
 }
 
-// decodeRecord verifies a signed record of at most maxRecord bytes.
-func decodeRecord(raw []byte) (entry, error) {
+// decodeRecord verifies a signed record of at most maxRecordSize bytes.
+func decodeRecord(raw []byte) (verifiedRecord, error) {
 	var s signedRecord
-	e := entry{raw: raw}
-	if len(raw) > maxRecord {
+	e := verifiedRecord{raw: raw}
+	if len(raw) > maxRecordSize {
 		return e, fmt.Errorf("%w: %d bytes", errBadRecord, len(raw))
 	}
 	if err := wire.Unmarshal(raw, &s); err != nil {
 		return e, fmt.Errorf("%w: %w", errBadRecord, err)
 	}
-	if err := wire.Unmarshal(s.Record, &e.record); err != nil {
+	if err := wire.Unmarshal(s.Record, &e.addrRecord); err != nil {
 		return e, fmt.Errorf("%w: %w", errBadRecord, err)
 	}
-	if len(e.Addrs) > maxAddrs || len(e.Relays) > MaxRelays || len(e.Rented) > MaxRented || e.Seq < 0 {
+	if len(e.Addrs) > maxAddrs || len(e.MemberRelays) > MaxMemberRelays || len(e.RentedRelays) > MaxRentedRelays || e.Seq < 0 {
 		return e, fmt.Errorf("%w: over the limits", errBadRecord)
 	}
-	if !ident.Verify(e.Box.PublicKey(), recordPurpose, s.Record, s.Sig) {
+	if !ident.Verify(e.Box.PublicKey(), recordSigningPurpose, s.Record, s.Sig) {
 		return e, fmt.Errorf("%w: wrong signature", errBadRecord)
 	}
 	for _, b := range e.Addrs {
@@ -88,17 +88,17 @@ func decodeRecord(raw []byte) (entry, error) {
 		}
 		e.addrs = append(e.addrs, a)
 	}
-	for _, r := range e.Relays {
+	for _, r := range e.MemberRelays {
 		if _, err := ident.ParseBoxID(string(r)); err != nil {
 			return e, fmt.Errorf("%w: bad relay", errBadRecord)
 		}
 	}
-	for _, r := range e.Rented {
-		one, err := r.decode()
+	for _, r := range e.RentedRelays {
+		relay, err := r.decode()
 		if err != nil {
 			return e, fmt.Errorf("%w: bad relay", errBadRecord)
 		}
-		e.rented = append(e.rented, one)
+		e.rentedRelays = append(e.rentedRelays, relay)
 	}
 	return e, nil
 }
@@ -111,25 +111,25 @@ type Book struct {
 	path string // "" = memory only
 	log  *slog.Logger
 
-	mu      sync.Mutex
-	entries map[ident.BoxID]entry
-	rival   int64 // Seq of a record of ours that others have and we forgot; ours must be above it
-	dirty   bool
-	urgent  bool // a box is somewhere else than the file says: without it we might not find it after a power cut
+	mu              sync.Mutex
+	entries         map[ident.BoxID]verifiedRecord
+	forgottenOwnSeq int64 // Seq of a record of ours that others have and we forgot; ours must be above it
+	dirty           bool
+	saveUrgently    bool // a box is somewhere else than the file says: without it we might not find it after a power cut
 }
 
 // Open reads the book in dir. A damaged book is begun anew: its content comes
 // back with the first link, and losing it must not stop a box.
 func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
-	b := &Book{key: key, self: key.BoxID(), log: log, entries: map[ident.BoxID]entry{}}
+	b := &Book{key: key, self: key.BoxID(), log: log, entries: map[ident.BoxID]verifiedRecord{}}
 	if dir == "" {
 		return b, nil
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("open address book: %w", err)
 	}
-	b.path = filepath.Join(dir, statedir.Addresses)
-	raw, err := atomicfile.Kept(b.path, MaxBytes)
+	b.path = filepath.Join(dir, statedir.PeerAddressesFile)
+	raw, err := atomicfile.ReadWithBackup(b.path, MaxBookSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil
 	}
@@ -142,10 +142,10 @@ func Open(dir string, key ident.Key, log *slog.Logger) (*Book, error) {
 	return b, nil
 }
 
-// Boxes returns those of which the book in dir has a record, its own box among them; none where it cannot be read.
-func Boxes(dir string) []ident.BoxID {
-	b := &Book{entries: map[ident.BoxID]entry{}}
-	if raw, err := atomicfile.Read(filepath.Join(dir, statedir.Addresses), MaxBytes); err != nil || b.load(raw) != nil {
+// ReadBoxIDs returns those of which the book in dir has a record, its own box among them; none where it cannot be read.
+func ReadBoxIDs(dir string) []ident.BoxID {
+	b := &Book{entries: map[ident.BoxID]verifiedRecord{}}
+	if raw, err := atomicfile.Read(filepath.Join(dir, statedir.PeerAddressesFile), MaxBookSize); err != nil || b.load(raw) != nil {
 		return nil
 	}
 	return slices.Sorted(maps.Keys(b.entries))
@@ -173,46 +173,46 @@ func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if e.Box == b.self && !slices.Equal(raw, b.entries[b.self].raw) {
-		b.rival = max(b.rival, e.Seq)
+		b.forgottenOwnSeq = max(b.forgottenOwnSeq, e.Seq)
 	}
 	if e.Box == b.self || !want(e.Box) || b.entries[e.Box].Seq >= e.Seq {
 		return e.Box, false, nil
 	}
-	b.urgent = b.urgent || !slices.Equal(b.entries[e.Box].addrs, e.addrs)
+	b.saveUrgently = b.saveUrgently || !slices.Equal(b.entries[e.Box].addrs, e.addrs)
 	b.entries[e.Box] = e
 	b.dirty = true
 	return e.Box, true, nil
 }
 
 // Publish signs a new record of ourselves if it says something new, or others hold a later one.
-func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, door time.Time, reach Reach) bool {
-	rec := record{Box: b.self, Relays: relays[:min(len(relays), MaxRelays)], Wall: reach.Wall}
+func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, pairingUntil time.Time, reach ReachabilityReport) bool {
+	rec := addrRecord{Box: b.self, MemberRelays: relays[:min(len(relays), MaxMemberRelays)], Obstacle: reach.Obstacle}
 	addrs = addrs[:min(len(addrs), maxAddrs)]
-	for _, r := range reach.Rented {
-		raw, _ := r.At.MarshalBinary() // never fails
-		rec.Rented = append(rec.Rented, recordRelay{r.Box, raw})
+	for _, r := range reach.RentedRelays {
+		raw, _ := r.Addr.MarshalBinary() // never fails
+		rec.RentedRelays = append(rec.RentedRelays, encodedRentedRelay{r.Box, raw})
 	}
 	for i, a := range addrs {
 		raw, _ := a.MarshalBinary() // never fails
 		rec.Addrs = append(rec.Addrs, raw)
-		if slices.Contains(reach.Open, a) {
-			rec.Open |= 1 << i
+		if slices.Contains(reach.ReachableAddrs, a) {
+			rec.ReachableMask |= 1 << i
 		}
 	}
-	if time.Now().Before(door) {
-		rec.Door = door.UnixMilli()
+	if time.Now().Before(pairingUntil) {
+		rec.PairingUntil = pairingUntil.UnixMilli()
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	old, ok := b.entries[b.self]
-	if ok && old.Seq > b.rival && slices.Equal(old.addrs, addrs) && slices.Equal(old.Relays, rec.Relays) && old.Door == rec.Door &&
-		old.Open == rec.Open && old.Wall == rec.Wall && slices.Equal(old.rented, reach.Rented) {
+	if ok && old.Seq > b.forgottenOwnSeq && slices.Equal(old.addrs, addrs) && slices.Equal(old.MemberRelays, rec.MemberRelays) && old.PairingUntil == rec.PairingUntil &&
+		old.ReachableMask == rec.ReachableMask && old.Obstacle == rec.Obstacle && slices.Equal(old.rentedRelays, reach.RentedRelays) {
 		return false
 	}
-	rec.Seq = max(time.Now().UnixMilli(), old.Seq+1, b.rival+1)
+	rec.Seq = max(time.Now().UnixMilli(), old.Seq+1, b.forgottenOwnSeq+1)
 	body := wire.MustMarshal(rec)
-	raw := wire.MustMarshal(signedRecord{body, b.key.Sign(recordPurpose, body)})
-	b.entries[b.self] = entry{record: rec, addrs: slices.Clone(addrs), rented: reach.Rented, raw: raw}
+	raw := wire.MustMarshal(signedRecord{body, b.key.Sign(recordSigningPurpose, body)})
+	b.entries[b.self] = verifiedRecord{addrRecord: rec, addrs: slices.Clone(addrs), rentedRelays: reach.RentedRelays, raw: raw}
 	b.dirty = true
 	return true
 }
@@ -224,33 +224,33 @@ func (b *Book) Addrs(box ident.BoxID) []netip.AddrPort {
 	return slices.Clone(b.entries[box].addrs)
 }
 
-// Relays returns the relays that box last signed.
-func (b *Book) Relays(box ident.BoxID) []ident.BoxID {
+// MemberRelays returns the relays that box last signed.
+func (b *Book) MemberRelays(box ident.BoxID) []ident.BoxID {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.Clone(b.entries[box].Relays)
+	return slices.Clone(b.entries[box].MemberRelays)
 }
 
-// Own returns our own signed record, nil before there is one.
-func (b *Book) Own() []byte {
+// OwnRecord returns our own signed record, nil before there is one.
+func (b *Book) OwnRecord() []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.entries[b.self].raw
 }
 
-// Rented returns the relays that belong to no circle and through which box said that it is reached.
-func (b *Book) Rented(box ident.BoxID) []Rented {
+// RentedRelays returns the relays that belong to no circle and through which box said that it is reached.
+func (b *Book) RentedRelays(box ident.BoxID) []RentedRelay {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.Clone(b.entries[box].rented)
+	return slices.Clone(b.entries[box].rentedRelays)
 }
 
-// AllRented returns those of all other boxes, in a fixed order.
-func (b *Book) AllRented() (out []Rented) {
+// AllRentedRelays returns those of all other boxes, in a fixed order.
+func (b *Book) AllRentedRelays() (out []RentedRelay) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, box := range slices.Sorted(maps.Keys(b.entries)) {
-		for _, r := range b.entries[box].rented {
+		for _, r := range b.entries[box].rentedRelays {
 			if box != b.self && !slices.Contains(out, r) {
 				out = append(out, r)
 			}
@@ -259,9 +259,9 @@ func (b *Book) AllRented() (out []Rented) {
 	return out
 }
 
-// Passed returns the latest time that both our record and one of another box have reached. One
+// TimeLowerBound returns the latest time that both our record and one of another box have reached. One
 // alone proves nothing: its records stay ahead for good once its clock was.
-func (b *Book) Passed() (last time.Time) {
+func (b *Book) TimeLowerBound() (last time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for box, e := range b.entries {
@@ -272,45 +272,45 @@ func (b *Book) Passed() (last time.Time) {
 	return last
 }
 
-// AnyOpen reports whether any other box could be reached from outside when last heard of.
-func (b *Book) AnyOpen() bool {
+// HasReachablePeer reports whether any other box could be reached from outside when last heard of.
+func (b *Book) HasReachablePeer() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for box, e := range b.entries {
-		if box != b.self && e.Wall == WallNone {
+		if box != b.self && e.Obstacle == ObstacleNone {
 			return true
 		}
 	}
 	return false
 }
 
-// Reach returns what box last signed about being reached from outside.
-func (b *Book) Reach(box ident.BoxID) Reach {
+// Reachability returns what box last signed about being reached from outside.
+func (b *Book) Reachability(box ident.BoxID) ReachabilityReport {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	e := b.entries[box]
-	r := Reach{Wall: e.Wall}
+	r := ReachabilityReport{Obstacle: e.Obstacle}
 	for i, a := range e.addrs {
-		if e.Open&(1<<i) != 0 {
-			r.Open = append(r.Open, a)
+		if e.ReachableMask&(1<<i) != 0 {
+			r.ReachableAddrs = append(r.ReachableAddrs, a)
 		}
 	}
 	return r
 }
 
-// Door returns until when box lets strangers in, by its own clock; zero when it said that it does not.
-func (b *Book) Door(box ident.BoxID) time.Time {
+// PairingWindowEnd returns until when box lets strangers in, by its own clock; zero when it said that it does not.
+func (b *Book) PairingWindowEnd(box ident.BoxID) time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if until := b.entries[box].Door; until != 0 {
+	if until := b.entries[box].PairingUntil; until != 0 {
 		return time.UnixMilli(until)
 	}
 	return time.Time{}
 }
 
-// Unsent returns the records that are newer than sent says, oldest name first, and
+// UnsentRecords returns the records that are newer than sent says, oldest name first, and
 // the sent that holds once they have arrived.
-func (b *Book) Unsent(sent map[ident.BoxID]int64) ([][]byte, map[ident.BoxID]int64) {
+func (b *Book) UnsentRecords(sent map[ident.BoxID]int64) ([][]byte, map[ident.BoxID]int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	next := maps.Clone(sent)
@@ -327,8 +327,8 @@ func (b *Book) Unsent(sent map[ident.BoxID]int64) ([][]byte, map[ident.BoxID]int
 	return out, next
 }
 
-// Keep forgets every box that want does not accept.
-func (b *Book) Keep(want func(ident.BoxID) bool) {
+// Retain forgets every box that want does not accept.
+func (b *Book) Retain(want func(ident.BoxID) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for box := range b.entries {
@@ -339,32 +339,32 @@ func (b *Book) Keep(want func(ident.BoxID) bool) {
 	}
 }
 
-// Due returns how long the book may stay unsaved, when it was saved last at a time:
+// TimeUntilSave returns how long the book may stay unsaved, when it was saved last at a time:
 // 0 is at once. A box that moved is written within a second of the last writing.
-func (b *Book) Due(saved time.Time) time.Duration {
-	const usual, hurry = time.Minute, time.Second
+func (b *Book) TimeUntilSave(lastSaved time.Time) time.Duration {
+	const normalSaveDelay, urgentSaveDelay = time.Minute, time.Second
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
 	case !b.dirty:
-		return usual
-	case b.urgent:
-		return max(0, hurry-time.Since(saved))
+		return normalSaveDelay
+	case b.saveUrgently:
+		return max(0, urgentSaveDelay-time.Since(lastSaved))
 	}
-	return max(0, usual-time.Since(saved))
+	return max(0, normalSaveDelay-time.Since(lastSaved))
 }
 
 // Save writes the book if it changed.
 func (b *Book) Save() error {
 	b.mu.Lock()
 	dirty := b.dirty && b.path != ""
-	b.dirty, b.urgent = false, false
+	b.dirty, b.saveUrgently = false, false
 	b.mu.Unlock()
 	if !dirty {
 		return nil
 	}
-	records, _ := b.Unsent(nil)
-	if err := atomicfile.Keep(b.path, wire.MustMarshal(records)); err != nil {
+	records, _ := b.UnsentRecords(nil)
+	if err := atomicfile.WriteWithBackup(b.path, wire.MustMarshal(records)); err != nil {
 		b.mu.Lock()
 		b.dirty = true // in a minute
 		b.mu.Unlock()

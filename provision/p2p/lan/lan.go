@@ -7,27 +7,27 @@ import (
 	"slices"
 )
 
-// Card is a network interface of this machine.
-type Card struct {
-	Flags net.Flags
-	Has   []netip.Prefix // its addresses
+// Interface is a network interface of this machine.
+type Interface struct {
+	Flags    net.Flags
+	Prefixes []netip.Prefix // its addresses
 }
 
-// Cards are those that are up; none where the system does not tell.
-type Cards []Card
+// Interfaces are those that are up; none where the system does not tell.
+type Interfaces []Interface
 
-// Here are the cards as they are now.
-func Here() (all Cards) {
+// CurrentInterfaces are the cards as they are now.
+func CurrentInterfaces() (all Interfaces) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
 		return nil
 	}
 	for _, i := range interfaces {
-		c := Card{Flags: i.Flags}
+		c := Interface{Flags: i.Flags}
 		addrs, _ := i.Addrs() // one that has just gone has none
 		for _, a := range addrs {
 			if p, err := netip.ParsePrefix(a.String()); err == nil {
-				c.Has = append(c.Has, p)
+				c.Prefixes = append(c.Prefixes, p)
 			}
 		}
 		if c.Flags&net.FlagUp != 0 {
@@ -37,48 +37,48 @@ func Here() (all Cards) {
 	return all
 }
 
-func (c Card) reaches(a netip.Addr) bool {
-	return slices.ContainsFunc(c.Has, func(p netip.Prefix) bool { return p.Contains(a) })
+func (c Interface) containsAddr(a netip.Addr) bool {
+	return slices.ContainsFunc(c.Prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// tunnel reports whether it leads to one other end, wherever that stands.
-func (c Card) tunnel() bool { return c.Flags&net.FlagPointToPoint != 0 }
+// isTunnel reports whether it leads to one other end, wherever that stands.
+func (c Interface) isTunnel() bool { return c.Flags&net.FlagPointToPoint != 0 }
 
-// home reports whether it leads into a home network: one that many can be on, where a router
+// isHomeNetwork reports whether it leads into a home network: one that many can be on, where a router
 // gives out private addresses. A rented server has public neighbours.
-func (c Card) home() bool {
-	return c.Flags&net.FlagBroadcast != 0 && !c.tunnel() &&
-		slices.ContainsFunc(c.Has, func(p netip.Prefix) bool { return p.Addr().Is4() && p.Addr().IsPrivate() })
+func (c Interface) isHomeNetwork() bool {
+	return c.Flags&net.FlagBroadcast != 0 && !c.isTunnel() &&
+		slices.ContainsFunc(c.Prefixes, func(p netip.Prefix) bool { return p.Addr().Is4() && p.Addr().IsPrivate() })
 }
 
-// AtHome reports whether an address is one of the house that this machine is at home in.
+// IsHomeAddr reports whether an address is one of the house that this machine is at home in.
 // A private one is, unless it comes through a tunnel: there may be a second router between.
 // Whoever comes from elsewhere, be it through a port that the router forwards, still has an
 // address of elsewhere.
-func (cs Cards) AtHome(from netip.Addr) bool {
+func (cs Interfaces) IsHomeAddr(from netip.Addr) bool {
 	from = from.WithZone("")
 	if from.IsPrivate() {
-		return !slices.ContainsFunc(cs, func(c Card) bool { return c.tunnel() && c.reaches(from) })
+		return !slices.ContainsFunc(cs, func(c Interface) bool { return c.isTunnel() && c.containsAddr(from) })
 	}
-	return from.IsLoopback() || from.IsLinkLocalUnicast() || cs.publicAtHome(from)
+	return from.IsLoopback() || from.IsLinkLocalUnicast() || cs.isPublicHomeIPv6(from)
 }
 
-// Beside reports whether an address is on a network that this machine is on itself, where
+// IsOnLink reports whether an address is on a network that this machine is on itself, where
 // names that end in .local lead to it. Houses that are joined by a tunnel, or by routes between
 // private networks, have private addresses, too, and are not.
-func (cs Cards) Beside(a netip.Addr) bool {
+func (cs Interfaces) IsOnLink(a netip.Addr) bool {
 	a = a.WithZone("")
 	if a.IsPrivate() {
-		return slices.ContainsFunc(cs, func(c Card) bool { return !c.tunnel() && c.reaches(a) })
+		return slices.ContainsFunc(cs, func(c Interface) bool { return !c.isTunnel() && c.containsAddr(a) })
 	}
-	return a.IsLoopback() || a.IsLinkLocalUnicast() || cs.publicAtHome(a)
+	return a.IsLoopback() || a.IsLinkLocalUnicast() || cs.isPublicHomeIPv6(a)
 }
 
-// publicAtHome: computers at home also have public IPv6 addresses, and use them towards one
+// isPublicHomeIPv6: computers at home also have public IPv6 addresses, and use them towards one
 // that has one. Those count when they are of a network of one house (64 bits or more, RFC
 // 7421) on a card of this machine.
-func (cs Cards) publicAtHome(a netip.Addr) bool {
-	return a.Is6() && slices.ContainsFunc(cs, func(c Card) bool {
-		return c.home() && slices.ContainsFunc(c.Has, func(p netip.Prefix) bool { return p.Bits() >= 64 && p.Contains(a) })
+func (cs Interfaces) isPublicHomeIPv6(a netip.Addr) bool {
+	return a.Is6() && slices.ContainsFunc(cs, func(c Interface) bool {
+		return c.isHomeNetwork() && slices.ContainsFunc(c.Prefixes, func(p netip.Prefix) bool { return p.Bits() >= 64 && p.Contains(a) })
 	})
 }

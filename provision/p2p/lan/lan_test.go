@@ -7,28 +7,28 @@ import (
 	"testing"
 )
 
-const ether = net.FlagUp | net.FlagBroadcast | net.FlagMulticast
+const ethernetFlags = net.FlagUp | net.FlagBroadcast | net.FlagMulticast
 
-func card(flags net.Flags, addrs string) Card {
-	c := Card{Flags: flags}
+func newInterface(flags net.Flags, addrs string) Interface {
+	c := Interface{Flags: flags}
 	for a := range strings.FieldsSeq(addrs) {
-		c.Has = append(c.Has, netip.MustParsePrefix(a))
+		c.Prefixes = append(c.Prefixes, netip.MustParsePrefix(a))
 	}
 	return c
 }
 
 // Rule: whoever is in the house is at home, by whichever of their addresses, and a stranger
 // never is; beside this machine is only who is on the same network, where .local leads to them.
-func TestWhoIsNear(t *testing.T) {
-	lo := card(net.FlagUp|net.FlagLoopback, "127.0.0.1/8 ::1/128")
-	home := Cards{lo, card(ether, "192.168.178.41/24 fe80::1/64 fd00:7::41/64 2001:db8:1:2::41/64")}
-	vpn := append(home[:2:2], card(net.FlagUp|net.FlagPointToPoint|net.FlagMulticast, "10.8.0.2/24 2001:db8:9:9::2/64"))
-	rented := Cards{lo, card(ether, "198.51.100.7/24 2001:db8:5::7/64")}
+func TestInterfaces_ClassifyAddresses(t *testing.T) {
+	lo := newInterface(net.FlagUp|net.FlagLoopback, "127.0.0.1/8 ::1/128")
+	home := Interfaces{lo, newInterface(ethernetFlags, "192.168.178.41/24 fe80::1/64 fd00:7::41/64 2001:db8:1:2::41/64")}
+	vpn := append(home[:2:2], newInterface(net.FlagUp|net.FlagPointToPoint|net.FlagMulticast, "10.8.0.2/24 2001:db8:9:9::2/64"))
+	rented := Interfaces{lo, newInterface(ethernetFlags, "198.51.100.7/24 2001:db8:5::7/64")}
 	for _, c := range []struct {
 		name           string
-		cards          Cards
+		interfaces     Interfaces
 		from           string
-		atHome, beside bool
+		atHome, onLink bool
 	}{
 		{"a phone by IPv4", home, "192.168.178.20", true, true},
 		{"a phone behind another router of the house", home, "192.168.1.20", true, false},
@@ -47,21 +47,21 @@ func TestWhoIsNear(t *testing.T) {
 		{"a phone beside the tunnel", vpn, "2001:db8:1:2::20", true, true},
 		{"who rents the next server", rented, "2001:db8:5::8", false, false},
 		{"the same by IPv4", rented, "198.51.100.8", false, false},
-		{"a network of a whole country", Cards{card(ether, "10.0.0.2/8 2001:db8::2/32")}, "2001:db8:77::1", false, false},
+		{"a network of a whole country", Interfaces{newInterface(ethernetFlags, "10.0.0.2/8 2001:db8::2/32")}, "2001:db8:77::1", false, false},
 	} {
 		from, _ := netip.ParseAddr(c.from)
-		if got := c.cards.AtHome(from); got != c.atHome {
+		if got := c.interfaces.IsHomeAddr(from); got != c.atHome {
 			t.Errorf("%s, %s: at home %t", c.name, c.from, got)
 		}
-		if got := c.cards.Beside(from); got != c.beside {
+		if got := c.interfaces.IsOnLink(from); got != c.onLink {
 			t.Errorf("%s, %s: beside %t", c.name, c.from, got)
 		}
 	}
 }
 
 // This very machine tells its cards, and knows itself.
-func TestHere(t *testing.T) {
-	if cards := Here(); len(cards) == 0 || !cards.AtHome(netip.MustParseAddr("127.0.0.1")) || len(cards[0].Has) == 0 {
-		t.Errorf("got %v", cards)
+func TestCurrentInterfaces_ListsThisMachine(t *testing.T) {
+	if interfaces := CurrentInterfaces(); len(interfaces) == 0 || !interfaces.IsHomeAddr(netip.MustParseAddr("127.0.0.1")) || len(interfaces[0].Prefixes) == 0 {
+		t.Errorf("got %v", interfaces)
 	}
 }

@@ -19,12 +19,12 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// Common leads to the box of this house, whatever it is called.
-const Common = "redhen"
+// DefaultLabel leads to the box of this house, whatever it is called.
+const DefaultLabel = "redhen"
 
-// Names answers on the local network for NAME.local (mDNS, RFC 6762). Where the
+// Responder answers on the local network for NAME.local (mDNS, RFC 6762). Where the
 // network has no multicast it does nothing, and tries again.
-type Names struct {
+type Responder struct {
 	log *slog.Logger
 
 	mu      sync.Mutex
@@ -32,21 +32,21 @@ type Names struct {
 	changed chan struct{} // capacity 1
 }
 
-// New makes a responder for the names. A nil logger logs nothing.
-func New(log *slog.Logger, names ...string) *Names {
+// NewResponder makes a responder for the names. A nil logger logs nothing.
+func NewResponder(log *slog.Logger, names ...string) *Responder {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	n := &Names{log: log, changed: make(chan struct{}, 1)}
-	n.Set(names...)
+	n := &Responder{log: log, changed: make(chan struct{}, 1)}
+	n.SetNames(names...)
 	return n
 }
 
-// Set replaces the names. Each is made a label by Label.
-func (n *Names) Set(names ...string) {
+// SetNames replaces the names. Each is made a label by Label.
+func (n *Responder) SetNames(names ...string) {
 	var labels []string
 	for _, name := range names {
-		if l := Label(name); l != "" {
+		if l := DNSLabel(name); l != "" {
 			labels = append(labels, l)
 		}
 	}
@@ -61,7 +61,7 @@ func (n *Names) Set(names ...string) {
 }
 
 // Labels returns what it answers for, without ".local".
-func (n *Names) Labels() []string {
+func (n *Responder) Labels() []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.Clone(n.labels)
@@ -69,16 +69,16 @@ func (n *Names) Labels() []string {
 
 // Run answers until ctx ends and returns nil. It begins anew when the names or the
 // machine's addresses change.
-func (n *Names) Run(ctx context.Context) error {
-	quiet := false
+func (n *Responder) Run(ctx context.Context) error {
+	errorLogged := false
 	for ctx.Err() == nil {
-		network := Network()
-		server, err := n.serve()
-		if err != nil && !quiet {
+		network := AddrFingerprint()
+		server, err := n.startServer()
+		if err != nil && !errorLogged {
 			n.log.Info("no host names on this network", "err", err)
 		}
-		quiet = err != nil
-		n.untilChange(ctx, network, err != nil)
+		errorLogged = err != nil
+		n.waitForChange(ctx, network, err != nil)
 		if server != nil {
 			server.Close()
 		}
@@ -86,10 +86,10 @@ func (n *Names) Run(ctx context.Context) error {
 	return nil
 }
 
-// untilChange waits for new names, another network, the end, or the next try.
-func (n *Names) untilChange(ctx context.Context, network string, retry bool) {
-	for i := 0; Network() == network && !(retry && i*int(Look) >= int(retryAfter)); i++ {
-		t := time.NewTimer(Look)
+// waitForChange waits for new names, another network, the end, or the next try.
+func (n *Responder) waitForChange(ctx context.Context, network string, retry bool) {
+	for i := 0; AddrFingerprint() == network && !(retry && i*int(AddrPollInterval) >= int(multicastRetryDelay)); i++ {
+		t := time.NewTimer(AddrPollInterval)
 		select {
 		case <-ctx.Done():
 			t.Stop()
@@ -102,9 +102,9 @@ func (n *Names) untilChange(ctx context.Context, network string, retry bool) {
 	}
 }
 
-// serve starts a responder for the present names on the present interfaces; IPv4
+// startServer starts a responder for the present names on the present interfaces; IPv4
 // or IPv6 may be missing.
-func (n *Names) serve() (*mdns.Conn, error) {
+func (n *Responder) startServer() (*mdns.Conn, error) {
 	labels := n.Labels()
 	if len(labels) == 0 {
 		return nil, nil
@@ -127,7 +127,7 @@ func (n *Names) serve() (*mdns.Conn, error) {
 	}
 	c, err := mdns.NewServer(p4, p6, mdns.WithName("redhen"), mdns.WithLocalNames(labels...),
 		mdns.WithRecordTypes(dnsmessage.TypeA, dnsmessage.TypeAAAA),
-		mdns.WithLoggerFactory(silent{}))
+		mdns.WithLoggerFactory(discardLoggerFactory{}))
 	if err != nil {
 		for _, l := range []*net.UDPConn{v4, v6} {
 			if l != nil {
@@ -147,13 +147,13 @@ func listenMulticast(network, addr string) (*net.UDPConn, error) {
 	return net.ListenUDP(network, a)
 }
 
-// Look is how often the machine's addresses are looked at.
-const Look = 10 * time.Second
+// AddrPollInterval is how often the machine's addresses are looked at.
+const AddrPollInterval = 10 * time.Second
 
-const retryAfter = time.Minute // the network had no multicast
+const multicastRetryDelay = time.Minute // the network had no multicast
 
-// Network describes the machine's addresses, to tell when they change.
-func Network() string {
+// AddrFingerprint describes the machine's addresses, to tell when they change.
+func AddrFingerprint() string {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
 		return ""
@@ -166,10 +166,10 @@ func Network() string {
 	return strings.Join(out, " ")
 }
 
-// silent keeps pion's own words out of the log; what matters Run says.
-type silent struct{}
+// discardLoggerFactory keeps pion's own words out of the log; what matters Run says.
+type discardLoggerFactory struct{}
 
 // NewLogger returns a logger that writes nothing.
-func (silent) NewLogger(string) logging.LeveledLogger {
+func (discardLoggerFactory) NewLogger(string) logging.LeveledLogger {
 	return &logging.DefaultLeveledLogger{}
 }

@@ -14,12 +14,12 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-func TestNamesAnswerWhereThereIsMulticast(t *testing.T) {
-	if !inOwnNetwork(t) {
+func TestResponder_AnswersOverMulticast(t *testing.T) {
+	if !runInNetworkNamespace(t) {
 		return
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	n := New(nil, "Oak Street")
+	n := NewResponder(nil, "Oak Street")
 	done := make(chan error, 1)
 	go func() { done <- n.Run(ctx) }()
 	defer func() {
@@ -32,15 +32,15 @@ func TestNamesAnswerWhereThereIsMulticast(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := mdns.NewServer(ipv4.NewPacketConn(l), nil, mdns.WithLoggerFactory(silent{}), mdns.WithQueryInterval(200*time.Millisecond))
+	c, err := mdns.NewServer(ipv4.NewPacketConn(l), nil, mdns.WithLoggerFactory(discardLoggerFactory{}), mdns.WithQueryInterval(200*time.Millisecond))
 	if err != nil {
 		l.Close()
 		t.Fatal(err)
 	}
 	defer c.Close()
-	asking, stop := context.WithTimeout(ctx, 30*time.Second)
+	queryCtx, stop := context.WithTimeout(ctx, 30*time.Second)
 	defer stop()
-	_, addr, err := c.QueryAddr(asking, "oak-street.local")
+	_, addr, err := c.QueryAddr(queryCtx, "oak-street.local")
 	if err != nil {
 		t.Fatal("no answer: ", err)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestHostLabel(t *testing.T) {
+func TestDNSLabel_ConvertsNames(t *testing.T) {
 	for name, want := range map[string]string{
 		"Oak Street":               "oak-street",
 		"  mill--lane  ":           "mill-lane",
@@ -15,16 +15,16 @@ func TestHostLabel(t *testing.T) {
 		"-":                        "lucky-eagle",
 		"  ":                       "",
 		strings.Repeat("a b ", 60): strings.Trim(strings.Repeat("a-b-", 16), "-"),
-		strings.Repeat("a", 80):    strings.Repeat("a", maxLabel),
+		strings.Repeat("a", 80):    strings.Repeat("a", maxLabelLen),
 	} {
-		if got := Label(name); got != want {
+		if got := DNSLabel(name); got != want {
 			t.Errorf("%q: got %q, want %q", name, got, want)
 		}
 	}
 }
 
-func TestNamesKeepEachLabelOnce(t *testing.T) {
-	n := New(nil, "Oak Street", Common, "oak street", " ")
+func TestResponder_DeduplicatesLabels(t *testing.T) {
+	n := NewResponder(nil, "Oak Street", DefaultLabel, "oak street", " ")
 	if got, want := n.Labels(), []string{"oak-street", "redhen"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

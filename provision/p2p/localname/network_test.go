@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// inOwnNetwork keeps a test's multicast off the machine's network. It runs the test again in a new
+// runInNetworkNamespace keeps a test's multicast off the machine's network. It runs the test again in a new
 // process with a network namespace of its own. It returns true in that process, and false in the
 // first one.
-func inOwnNetwork(t *testing.T) bool {
-	const inside = "REDHEN_TEST_INSIDE"
+func runInNetworkNamespace(t *testing.T) bool {
+	const childEnvVar = "REDHEN_TEST_INSIDE"
 	cmd := exec.Command("ip", "-batch", "-")
 	cmd.Stdin = strings.NewReader(`link add lan type veth peer name port
 		addr add 192.0.2.7/24 dev lan
@@ -23,14 +23,14 @@ func inOwnNetwork(t *testing.T) bool {
 		link set port up
 		route add default dev lan
 `)
-	entered := os.Getenv(inside) != ""
-	if !entered {
+	isChild := os.Getenv(childEnvVar) != ""
+	if !isChild {
 		cmd = exec.Command(os.Args[0], "-test.run", "^"+t.Name()+"$")
-		cmd.Env = append(os.Environ(), inside+"=1")
+		cmd.Env = append(os.Environ(), childEnvVar+"=1")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd, err, out)
 	}
-	return entered
+	return isChild
 }

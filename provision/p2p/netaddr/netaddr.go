@@ -10,21 +10,21 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// shared is the shared space behind a provider's NAT (RFC 6598): a router that maps
+// cgnatPrefix is the shared space behind a provider's NAT (RFC 6598): a router that maps
 // a port there has mapped nothing.
-var shared = netip.MustParsePrefix("100.64.0.0/10")
+var cgnatPrefix = netip.MustParsePrefix("100.64.0.0/10")
 
-// IsShared reports whether an address belongs to the space behind a provider's NAT.
-func IsShared(a netip.Addr) bool { return shared.Contains(a) }
+// IsCGNAT reports whether an address belongs to the space behind a provider's NAT.
+func IsCGNAT(a netip.Addr) bool { return cgnatPrefix.Contains(a) }
 
 // IsPublic reports whether an address can be reached from anywhere.
 func IsPublic(a netip.Addr) bool {
-	return a.IsGlobalUnicast() && !a.IsPrivate() && !shared.Contains(a)
+	return a.IsGlobalUnicast() && !a.IsPrivate() && !cgnatPrefix.Contains(a)
 }
 
-// Both returns the multiaddrs of one address, TCP first.
-func Both(a netip.AddrPort) []ma.Multiaddr {
-	return []ma.Multiaddr{TCP(a), QUIC(a)}
+// Multiaddrs returns the multiaddrs of one address, TCP first.
+func Multiaddrs(a netip.AddrPort) []ma.Multiaddr {
+	return []ma.Multiaddr{TCPMultiaddr(a), QUICMultiaddr(a)}
 }
 
 // IsTCP reports whether an address is one of TCP.
@@ -33,15 +33,15 @@ func IsTCP(a ma.Multiaddr) bool {
 	return err == nil
 }
 
-// TCP returns the multiaddr of an address for TCP.
-func TCP(a netip.AddrPort) ma.Multiaddr { return multiaddr(net.TCPAddrFromAddrPort(a)) }
+// TCPMultiaddr returns the multiaddr of an address for TCP.
+func TCPMultiaddr(a netip.AddrPort) ma.Multiaddr { return mustMultiaddr(net.TCPAddrFromAddrPort(a)) }
 
-// QUIC returns the multiaddr of an address for QUIC.
-func QUIC(a netip.AddrPort) ma.Multiaddr {
-	return multiaddr(net.UDPAddrFromAddrPort(a)).Encapsulate(ma.StringCast("/quic-v1"))
+// QUICMultiaddr returns the multiaddr of an address for QUIC.
+func QUICMultiaddr(a netip.AddrPort) ma.Multiaddr {
+	return mustMultiaddr(net.UDPAddrFromAddrPort(a)).Encapsulate(ma.StringCast("/quic-v1"))
 }
 
-func multiaddr(a net.Addr) ma.Multiaddr {
+func mustMultiaddr(a net.Addr) ma.Multiaddr {
 	m, err := manet.FromNetAddr(a)
 	if err != nil {
 		panic(err) // TCP and UDP addresses have multiaddrs

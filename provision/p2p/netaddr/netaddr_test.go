@@ -26,11 +26,11 @@ func TestAddrPort(t *testing.T) {
 	}
 }
 
-func TestBothTransportsOfAnAddressComeBack(t *testing.T) {
+func TestMultiaddrs_RoundTrip(t *testing.T) {
 	for _, want := range []netip.AddrPort{
 		netip.MustParseAddrPort("1.2.3.4:5"), netip.MustParseAddrPort("[2001:db8::1]:5"), netip.MustParseAddrPort("127.0.0.1:65535"),
 	} {
-		got := Both(want)
+		got := Multiaddrs(want)
 		if len(got) != 2 || AddrPort(got[0]) != want || AddrPort(got[1]) != want {
 			t.Errorf("%v: got %v", want, got)
 		}

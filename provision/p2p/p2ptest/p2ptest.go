@@ -6,7 +6,7 @@
 //
 //	synctest.Test(t, func(t *testing.T) {
 //		net := p2ptest.New(p2ptest.Config{Latency: 20 * time.Millisecond})
-//		a := p2ptest.Start(t, net.Router(p2ptest.PortRestricted).Spot(), p2p.Config{Key: key})
+//		a := p2ptest.StartBox(t, net.Router(p2ptest.PortRestricted).Spot(), p2p.Config{Key: key})
 //		…
 //	})
 package p2ptest
@@ -31,88 +31,88 @@ import (
 	"redhen/provision/p2p"
 )
 
-// Port is where every host on the simulated internet listens.
-const Port = 4717
+// ListenPort is where every host on the simulated internet listens.
+const ListenPort = 4717
 
 // Config says how the simulated internet behaves. Zero: no delay, no loss.
 type Config struct {
-	Latency time.Duration // one way, between any two routers or public spots
-	Loss    float64       // share of packets lost on that way, 0 to 1
-	Seed    uint64        // of losses and of ports that NATs choose
+	Latency  time.Duration // one way, between any two routers or public spots
+	LossRate float64       // share of packets lost on that way, 0 to 1
+	Seed     uint64        // of losses and of ports that NATs choose
 }
 
-// Net is one simulated internet.
-type Net struct {
-	cfg       Config
-	strangers []peer.AddrInfo // whom boxes ask first; set before boxes start
+// Network is one simulated internet.
+type Network struct {
+	cfg            Config
+	bootstrapPeers []peer.AddrInfo // whom boxes ask first; set before boxes start
 
-	dice sync.Mutex // guards rand; no lock is taken while it is held
-	rand *rand.Rand
+	randMu sync.Mutex // guards rand; no lock is taken while it is held
+	rand   *rand.Rand
 
-	mu      sync.Mutex                 // taken before that of a router
-	public  map[netip.AddrPort]*socket // sockets with a public address
-	routers map[netip.Addr]*Router     // by public address
-	tcp     map[tcpKey]*tcpListener
-	last    uint32 // last public address given out
+	mu            sync.Mutex                    // taken before that of a router
+	publicSockets map[netip.AddrPort]*udpSocket // sockets with a public address
+	routers       map[netip.Addr]*Router        // by public address
+	tcpListeners  map[tcpListenerKey]*tcpListener
+	lastAddr      uint32 // lastAddr public address given out
 }
 
-// packet is one UDP datagram under way.
-type packet struct {
+// udpPacket is one UDP datagram under way.
+type udpPacket struct {
 	src, dst netip.AddrPort
 	body     []byte
 }
 
 // New makes an empty internet.
-func New(cfg Config) *Net {
-	return &Net{
-		cfg:     cfg,
-		rand:    rand.New(rand.NewPCG(cfg.Seed, 1)),
-		public:  map[netip.AddrPort]*socket{},
-		routers: map[netip.Addr]*Router{},
-		tcp:     map[tcpKey]*tcpListener{},
+func New(cfg Config) *Network {
+	return &Network{
+		cfg:           cfg,
+		rand:          rand.New(rand.NewPCG(cfg.Seed, 1)),
+		publicSockets: map[netip.AddrPort]*udpSocket{},
+		routers:       map[netip.Addr]*Router{},
+		tcpListeners:  map[tcpListenerKey]*tcpListener{},
 	}
 }
 
-// nextAddr gives out public addresses, 8.0.0.1 and on. Only globally routable ones
+// allocatePublicAddr gives out public addresses, 8.0.0.1 and on. Only globally routable ones
 // are punched towards. Callers hold n.mu.
-func (n *Net) nextAddr() netip.Addr {
-	n.last++
-	return netip.AddrFrom4([4]byte{8, byte(n.last >> 16), byte(n.last >> 8), byte(n.last)})
+func (n *Network) allocatePublicAddr() netip.Addr {
+	n.lastAddr++
+	return netip.AddrFrom4([4]byte{8, byte(n.lastAddr >> 16), byte(n.lastAddr >> 8), byte(n.lastAddr)})
 }
 
-// route carries a packet over the public part to whoever has the address on arrival.
-func (n *Net) route(p packet) {
-	if n.lost() {
+// routePacket carries a packet over the public part to whoever has the address on arrival.
+func (n *Network) routePacket(p udpPacket) {
+	if n.shouldDropPacket() {
 		return
 	}
-	after(n.cfg.Latency, func() {
+	runAfter(n.cfg.Latency, func() {
 		n.mu.Lock()
-		s, r := n.public[p.dst], n.routers[p.dst.Addr()]
+		s, r := n.publicSockets[p.dst], n.routers[p.dst.Addr()]
 		n.mu.Unlock()
 		switch {
 		case s != nil:
 			s.receive(p)
 		case r != nil:
-			r.inbound(p)
+			r.routeInbound(p)
 		}
 	})
 }
 
-// lost draws whether a packet is lost.
-func (n *Net) lost() bool {
-	n.dice.Lock()
-	defer n.dice.Unlock()
-	return n.rand.Float64() < n.cfg.Loss
+// shouldDropPacket draws whether a packet is lost.
+func (n *Network) shouldDropPacket() bool {
+	n.randMu.Lock()
+	defer n.randMu.Unlock()
+	return n.rand.Float64() < n.cfg.LossRate
 }
 
-// port draws a high port.
-func (n *Net) port() uint16 {
-	n.dice.Lock()
-	defer n.dice.Unlock()
+// randomPort draws a high port.
+func (n *Network) randomPort() uint16 {
+	n.randMu.Lock()
+	defer n.randMu.Unlock()
 	return uint16(20000 + n.rand.IntN(40000))
 }
 
-func after(d time.Duration, f func()) {
+func runAfter(d time.Duration, f func()) {
 	if d <= 0 {
 		f()
 		return
@@ -120,72 +120,72 @@ func after(d time.Duration, f func()) {
 	time.AfterFunc(d, f)
 }
 
-// Spot is a place to plug one box in. A box restarted on it keeps its address.
-type Spot struct {
-	net    *Net
-	router *Router // nil: the spot has a public address itself
-	addr   netip.Addr
-	cut    atomic.Bool
+// Machine is a place to plug one box in. A box restarted on it keeps its address.
+type Machine struct {
+	net       *Network
+	router    *Router // nil: the spot has a public address itself
+	addr      netip.Addr
+	unplugged atomic.Bool
 
-	mu   sync.Mutex
-	sent map[netip.Addr]int // see Sent
+	mu        sync.Mutex
+	bytesSent map[netip.Addr]int // see Sent
 }
 
-// ipAndUDP is the bytes of the headers of a packet.
-const ipAndUDP = 28
+// packetHeaderSize is the bytes of the headers of a packet.
+const packetHeaderSize = 28
 
-// Sent returns the bytes of all UDP packets from the spot to an address, with their headers.
-func (s *Spot) Sent(to netip.Addr) int {
+// BytesSentTo returns the bytes of all UDP packets from the spot to an address, with their headers.
+func (s *Machine) BytesSentTo(to netip.Addr) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.sent[to]
+	return s.bytesSent[to]
 }
 
-func (s *Spot) count(p packet) {
+func (s *Machine) countSentBytes(p udpPacket) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.sent == nil {
-		s.sent = map[netip.Addr]int{}
+	if s.bytesSent == nil {
+		s.bytesSent = map[netip.Addr]int{}
 	}
-	s.sent[p.dst.Addr()] += ipAndUDP + len(p.body)
+	s.bytesSent[p.dst.Addr()] += packetHeaderSize + len(p.body)
 }
 
-// Cut pulls the box's own cable, or puts it back: nothing leaves the spot and
+// SetUnplugged pulls the box's own cable, or puts it back: nothing leaves the spot and
 // nothing arrives, also within the home.
-func (s *Spot) Cut(cut bool) { s.cut.Store(cut) }
+func (s *Machine) SetUnplugged(unplugged bool) { s.unplugged.Store(unplugged) }
 
-// Spot returns a new place with a public address of its own.
-func (n *Net) Spot() *Spot {
+// AddMachine returns a new place with a public address of its own.
+func (n *Network) AddMachine() *Machine {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return &Spot{net: n, addr: n.nextAddr()}
+	return &Machine{net: n, addr: n.allocatePublicAddr()}
 }
 
 // Addr returns the address that a box on the spot gives itself.
-func (s *Spot) Addr() netip.AddrPort { return netip.AddrPortFrom(s.addr, Port) }
+func (s *Machine) Addr() netip.AddrPort { return netip.AddrPortFrom(s.addr, ListenPort) }
 
-// Config completes cfg for a box on this spot.
-func (s *Spot) Config(cfg p2p.Config) p2p.Config {
-	cfg.ListenIP, cfg.Port, cfg.MDNS, cfg.PortMap = s.addr, Port, false, true
+// HostConfig completes cfg for a box on this spot.
+func (s *Machine) HostConfig(cfg p2p.Config) p2p.Config {
+	cfg.ListenIP, cfg.Port, cfg.MDNS, cfg.PortMap = s.addr, ListenPort, false, true
 	cfg.FindRouter = s.findRouter
-	cfg.Strangers, cfg.Bootstrap = len(s.net.strangers) > 0, s.net.strangers
-	cfg.Underlay = s.underlay()
+	cfg.DHTFallback, cfg.BootstrapPeers = len(s.net.bootstrapPeers) > 0, s.net.bootstrapPeers
+	cfg.TransportOverrides = s.transportOptions()
 	return cfg
 }
 
-// underlay has a libp2p host send from the spot.
-func (s *Spot) underlay() []libp2p.Option {
+// transportOptions has a libp2p host send from the spot.
+func (s *Machine) transportOptions() []libp2p.Option {
 	return []libp2p.Option{
-		libp2p.QUICReuse(connManager,
-			quicreuse.OverrideSourceIPSelector(func() (quicreuse.SourceIPSelector, error) { return source(s.addr.AsSlice()), nil }),
+		libp2p.QUICReuse(newQUICConnManager,
+			quicreuse.OverrideSourceIPSelector(func() (quicreuse.SourceIPSelector, error) { return fixedSourceIP(s.addr.AsSlice()), nil }),
 			quicreuse.OverrideListenUDP(func(_ string, a *net.UDPAddr) (net.PacketConn, error) {
-				return s.listen(uint16(a.Port))
+				return s.listenUDP(uint16(a.Port))
 			})),
-		libp2p.Transport(s.tcpTransport),
+		libp2p.Transport(s.newTCPTransport),
 	}
 }
 
-func connManager(l fx.Lifecycle, key quic.StatelessResetKey, token quic.TokenGeneratorKey, opts ...quicreuse.Option) (*quicreuse.ConnManager, error) {
+func newQUICConnManager(l fx.Lifecycle, key quic.StatelessResetKey, token quic.TokenGeneratorKey, opts ...quicreuse.Option) (*quicreuse.ConnManager, error) {
 	cm, err := quicreuse.NewConnManager(key, token, opts...)
 	if err == nil {
 		l.Append(fx.StopHook(cm.Close))
@@ -193,11 +193,13 @@ func connManager(l fx.Lifecycle, key quic.StatelessResetKey, token quic.TokenGen
 	return cm, err
 }
 
-// source is the address from which the box sends, whatever the destination.
-type source net.IP
+// fixedSourceIP is the address from which the box sends, whatever the destination.
+type fixedSourceIP net.IP
 
 // PreferredSourceIPForDestination returns the address of the spot.
-func (s source) PreferredSourceIPForDestination(*net.UDPAddr) (net.IP, error) { return net.IP(s), nil }
+func (s fixedSourceIP) PreferredSourceIPForDestination(*net.UDPAddr) (net.IP, error) {
+	return net.IP(s), nil
+}
 
 // Box is a running host.
 type Box struct {
@@ -208,18 +210,18 @@ type Box struct {
 // Stop ends the host and waits until it has. It may be called again.
 func (b *Box) Stop() { b.stop() }
 
-// Start runs a host on the spot until Stop, or until the test ends.
-func Start(t testing.TB, at *Spot, cfg p2p.Config) *Box {
+// StartBox runs a host on the spot until Stop, or until the test ends.
+func StartBox(t testing.TB, machine *Machine, cfg p2p.Config) *Box {
 	t.Helper()
-	h, err := p2p.New(at.Config(cfg))
+	h, err := p2p.New(machine.HostConfig(cfg))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Run(t, h)
+	return RunBox(t, h)
 }
 
-// Run runs a host that was made already, so that handlers can be set before.
-func Run(t testing.TB, h *p2p.Host) *Box {
+// RunBox runs a host that was made already, so that handlers can be set before.
+func RunBox(t testing.TB, h *p2p.Host) *Box {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -234,9 +236,9 @@ func Run(t testing.TB, h *p2p.Host) *Box {
 	return b
 }
 
-// Circle makes the boxes members of one circle, each knowing only what the others'
+// FormCircle makes the boxes members of one circle, each knowing only what the others'
 // Addrs say at this moment.
-func Circle(t testing.TB, boxes ...*Box) {
+func FormCircle(t testing.TB, boxes ...*Box) {
 	t.Helper()
 	var members []p2p.Member
 	for i, b := range boxes {
@@ -244,7 +246,7 @@ func Circle(t testing.TB, boxes ...*Box) {
 	}
 	for _, b := range boxes {
 		for _, other := range boxes {
-			b.Learn(other.Self(), other.Addrs()...)
+			b.AddAddrHints(other.Self(), other.Addrs()...)
 		}
 		if err := b.SetMembers(members); err != nil {
 			t.Fatal(err)
@@ -252,24 +254,24 @@ func Circle(t testing.TB, boxes ...*Box) {
 	}
 }
 
-// State returns how a box reaches another.
-func (b *Box) State(to *Box) p2p.State {
+// LinkStateTo returns how a box reaches another.
+func (b *Box) LinkStateTo(to *Box) p2p.LinkState {
 	for _, l := range b.Links() {
 		if l.Box == to.Self() {
 			return l.State
 		}
 	}
-	return p2p.None
+	return p2p.LinkDown
 }
 
-// Wait waits until cond holds, looking at every change and every 50 ms, and returns
+// WaitFor waits until cond holds, looking at every change and every 50 ms, and returns
 // how long that took. It ends the test after max.
-func (b *Box) Wait(t testing.TB, what string, max time.Duration, cond func() bool) time.Duration {
+func (b *Box) WaitFor(t testing.TB, what string, timeout time.Duration, cond func() bool) time.Duration {
 	t.Helper()
 	begun := time.Now()
 	for !cond() {
-		if time.Since(begun) > max {
-			t.Fatalf("not within %v: %s; links %+v", max, what, b.Links())
+		if time.Since(begun) > timeout {
+			t.Fatalf("not within %v: %s; links %+v", timeout, what, b.Links())
 		}
 		tick := time.NewTimer(50 * time.Millisecond)
 		select {

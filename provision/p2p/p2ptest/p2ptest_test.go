@@ -17,7 +17,7 @@ import (
 
 const echoProtocol = "/test/echo/1"
 
-func echo(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s); s.CloseWrite() }
+func echoHandler(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s); s.CloseWrite() }
 
 // boxConfig names a box by a seed.
 func boxConfig(t testing.TB, seed byte) p2p.Config {
@@ -33,30 +33,30 @@ func boxConfig(t testing.TB, seed byte) p2p.Config {
 	return cfg
 }
 
-// box starts a host with an echo on the spot, in a bubble of synctest.
-func box(t testing.TB, at *Spot, seed byte) *Box {
+// startEchoBox starts a host with an echo on the spot, in a bubble of synctest.
+func startEchoBox(t testing.TB, machine *Machine, seed byte) *Box {
 	t.Helper()
-	b := boxOn(t, at, seed, "")
+	b := startEchoBoxWithDir(t, machine, seed, "")
 	synctest.Wait() // it serves now
 	return b
 }
 
-// boxOn is box with a folder for its address book; it may not serve yet.
-func boxOn(t testing.TB, at *Spot, seed byte, dir string) *Box {
+// startEchoBoxWithDir is box with a folder for its address book; it may not serve yet.
+func startEchoBoxWithDir(t testing.TB, machine *Machine, seed byte, dir string) *Box {
 	t.Helper()
 	cfg := boxConfig(t, seed)
 	cfg.Dir = dir
-	h, err := p2p.New(at.Config(cfg))
+	h, err := p2p.New(machine.HostConfig(cfg))
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.Handle(echoProtocol, p2p.Members, echo)
-	return Run(t, h)
+	h.Handle(echoProtocol, p2p.AllowMembers, echoHandler)
+	return RunBox(t, h)
 }
 
-func talk(t testing.TB, a, b *Box) {
+func checkEcho(t testing.TB, a, b *Box) {
 	t.Helper()
-	a.Wait(t, "a link", 10*time.Second, func() bool { return a.State(b) != p2p.None })
+	a.WaitFor(t, "a link", 10*time.Second, func() bool { return a.LinkStateTo(b) != p2p.LinkDown })
 	s, err := a.Open(t.Context(), b.Self(), echoProtocol)
 	if err != nil {
 		t.Fatal(err)
@@ -70,15 +70,15 @@ func talk(t testing.TB, a, b *Box) {
 	}
 }
 
-func TestBothPublic(t *testing.T) {
+func TestLink_DirectBetweenPublicBoxes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{Latency: 25 * time.Millisecond})
-		a, b := box(t, n.Spot(), 1), box(t, n.Spot(), 2)
-		Circle(t, a, b)
-		d := a.Wait(t, "direct", 10*time.Second, func() bool { return a.State(b) == p2p.Direct })
+		a, b := startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, n.AddMachine(), 2)
+		FormCircle(t, a, b)
+		d := a.WaitFor(t, "direct", 10*time.Second, func() bool { return a.LinkStateTo(b) == p2p.LinkDirect })
 		t.Logf("direct after %v", d)
-		talk(t, a, b)
-		a.Wait(t, "a beat", 10*time.Second, func() bool { return a.Links()[0].RTT > 0 })
+		checkEcho(t, a, b)
+		a.WaitFor(t, "a beat", 10*time.Second, func() bool { return a.Links()[0].RTT > 0 })
 		if rtt := a.Links()[0].RTT; rtt < 50*time.Millisecond || rtt > 60*time.Millisecond {
 			t.Errorf("round trip %v, want 50 ms", rtt)
 		}
@@ -86,15 +86,15 @@ func TestBothPublic(t *testing.T) {
 }
 
 // home starts a circle of a public box and two in homes behind the NATs.
-func homes(t testing.TB, n *Net, x, y NAT) (relay, a, b *Box, ra, rb *Router) {
+func startTwoHomesAndRelay(t testing.TB, n *Network, x, y NATType) (relay, a, b *Box, ra, rb *Router) {
 	t.Helper()
-	ra, rb = n.Router(x), n.Router(y)
-	relay, a, b = box(t, n.Spot(), 1), box(t, ra.Spot(), 2), box(t, rb.Spot(), 3)
-	Circle(t, relay, a, b)
+	ra, rb = n.AddRouter(x), n.AddRouter(y)
+	relay, a, b = startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, ra.AddMachine(), 2), startEchoBox(t, rb.AddMachine(), 3)
+	FormCircle(t, relay, a, b)
 	return relay, a, b, ra, rb
 }
 
-func via(a, b *Box) ident.BoxID {
+func relayBetween(a, b *Box) ident.BoxID {
 	for _, l := range a.Links() {
 		if l.Box == b.Self() {
 			return l.Via
@@ -104,18 +104,18 @@ func via(a, b *Box) ident.BoxID {
 }
 
 // The largest circle that the tests know: one public box, eight homes of every kind.
-func TestNineHousesAllReachEachOther(t *testing.T) {
+func TestLink_ConnectsAllNineHouses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond, Loss: 0.005})
-		boxes := []*Box{box(t, n.Spot(), 1)}
+		n := New(Config{Latency: 20 * time.Millisecond, LossRate: 0.005})
+		boxes := []*Box{startEchoBox(t, n.AddMachine(), 1)}
 		for i := range 8 {
-			boxes = append(boxes, box(t, n.Router(NAT(i%4)).Spot(), byte(i+2)))
+			boxes = append(boxes, startEchoBox(t, n.AddRouter(NATType(i%4)).AddMachine(), byte(i+2)))
 		}
-		Circle(t, boxes...)
+		FormCircle(t, boxes...)
 		for _, b := range boxes {
-			b.Wait(t, "eight links", time.Minute, func() bool {
+			b.WaitFor(t, "eight links", time.Minute, func() bool {
 				for _, l := range b.Links() {
-					if l.State == p2p.None {
+					if l.State == p2p.LinkDown {
 						return false
 					}
 				}
@@ -123,14 +123,14 @@ func TestNineHousesAllReachEachOther(t *testing.T) {
 			})
 		}
 		time.Sleep(90 * time.Second) // a relayed link has tried to become direct four times
-		count := map[p2p.State]int{}
+		count := map[p2p.LinkState]int{}
 		for _, b := range boxes {
 			for _, l := range b.Links() {
 				count[l.State]++
 			}
 		}
 		t.Logf("directed links: %v", count)
-		if count[p2p.None] > 0 || count[p2p.Direct] < 50 {
+		if count[p2p.LinkDown] > 0 || count[p2p.LinkDirect] < 50 {
 			t.Errorf("directed links: %v", count)
 		}
 	})

@@ -16,24 +16,24 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// tcp is libp2p's TCP transport with the simulated internet below: libp2p's own
+// simTCPTransport is libp2p's TCP transport with the simulated internet below: libp2p's own
 // upgrade to TLS and yamux runs over it. There is no simultaneous open, so that
 // nobody passes a NAT from outside but by a forwarded port.
-type tcp struct {
-	spot     *Spot
-	upgrader transport.Upgrader
-	limits   network.ResourceManager
+type simTCPTransport struct {
+	machine         *Machine
+	upgrader        transport.Upgrader
+	resourceManager network.ResourceManager
 }
 
-var _ transport.Transport = (*tcp)(nil)
+var _ transport.Transport = (*simTCPTransport)(nil)
 
-func (s *Spot) tcpTransport(u transport.Upgrader, r network.ResourceManager) (*tcp, error) {
-	return &tcp{s, u, r}, nil
+func (s *Machine) newTCPTransport(u transport.Upgrader, r network.ResourceManager) (*simTCPTransport, error) {
+	return &simTCPTransport{s, u, r}, nil
 }
 
 // Dial connects and agrees on encryption.
-func (t *tcp) Dial(ctx context.Context, to ma.Multiaddr, p peer.ID) (transport.CapableConn, error) {
-	scope, err := t.limits.OpenConnection(network.DirOutbound, true, to)
+func (t *simTCPTransport) Dial(ctx context.Context, to ma.Multiaddr, p peer.ID) (transport.CapableConn, error) {
+	scope, err := t.resourceManager.OpenConnection(network.DirOutbound, true, to)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (t *tcp) Dial(ctx context.Context, to ma.Multiaddr, p peer.ID) (transport.C
 	return c, nil
 }
 
-func (t *tcp) dial(ctx context.Context, to ma.Multiaddr, p peer.ID, scope network.ConnManagementScope) (transport.CapableConn, error) {
+func (t *simTCPTransport) dial(ctx context.Context, to ma.Multiaddr, p peer.ID, scope network.ConnManagementScope) (transport.CapableConn, error) {
 	if err := scope.SetPeer(p); err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func (t *tcp) dial(ctx context.Context, to ma.Multiaddr, p peer.ID, scope networ
 	if err != nil {
 		return nil, err
 	}
-	c, err := t.spot.dialTCP(ctx, dst)
+	c, err := t.machine.dialTCP(ctx, dst)
 	if err != nil {
 		return nil, err
 	}
@@ -70,18 +70,18 @@ func (t *tcp) dial(ctx context.Context, to ma.Multiaddr, p peer.ID, scope networ
 }
 
 // CanDial reports whether it is an address of TCP.
-func (t *tcp) CanDial(a ma.Multiaddr) bool {
+func (t *simTCPTransport) CanDial(a ma.Multiaddr) bool {
 	n, _, err := manet.DialArgs(a)
 	return err == nil && strings.HasPrefix(n, "tcp")
 }
 
 // Listen waits for connections on the spot.
-func (t *tcp) Listen(a ma.Multiaddr) (transport.Listener, error) {
-	at, err := manet.ToNetAddr(a)
+func (t *simTCPTransport) Listen(a ma.Multiaddr) (transport.Listener, error) {
+	addr, err := manet.ToNetAddr(a)
 	if err != nil {
 		return nil, err
 	}
-	l, err := t.spot.listenTCP(at.(*net.TCPAddr).AddrPort())
+	l, err := t.machine.listenTCP(addr.(*net.TCPAddr).AddrPort())
 	if err != nil {
 		return nil, err
 	}
@@ -93,49 +93,49 @@ func (t *tcp) Listen(a ma.Multiaddr) (transport.Listener, error) {
 }
 
 // Protocols returns TCP.
-func (t *tcp) Protocols() []int { return []int{ma.P_TCP} }
+func (t *simTCPTransport) Protocols() []int { return []int{ma.P_TCP} }
 
 // Proxy is false.
-func (t *tcp) Proxy() bool { return false }
+func (t *simTCPTransport) Proxy() bool { return false }
 
 // tcpListener is a listening socket of a box.
 type tcpListener struct {
-	spot  *Spot
-	local netip.AddrPort
-	queue chan net.Conn
-	done  chan struct{}
-	close func()
+	machine   *Machine
+	local     netip.AddrPort
+	backlog   chan net.Conn
+	done      chan struct{}
+	closeOnce func()
 }
 
-func (s *Spot) listenTCP(at netip.AddrPort) (*tcpListener, error) {
-	at = netip.AddrPortFrom(at.Addr().Unmap(), at.Port())
+func (s *Machine) listenTCP(addr netip.AddrPort) (*tcpListener, error) {
+	addr = netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())
 	s.net.mu.Lock()
 	defer s.net.mu.Unlock()
-	key := tcpKey{s.router, at}
-	if s.net.tcp[key] != nil {
+	key := tcpListenerKey{s.router, addr}
+	if s.net.tcpListeners[key] != nil {
 		return nil, syscall.EADDRINUSE
 	}
-	l := &tcpListener{spot: s, local: at, queue: make(chan net.Conn, 128), done: make(chan struct{})}
-	l.close = sync.OnceFunc(func() {
+	l := &tcpListener{machine: s, local: addr, backlog: make(chan net.Conn, 128), done: make(chan struct{})}
+	l.closeOnce = sync.OnceFunc(func() {
 		close(l.done)
 		s.net.mu.Lock()
-		delete(s.net.tcp, key)
+		delete(s.net.tcpListeners, key)
 		s.net.mu.Unlock()
 	})
-	s.net.tcp[key] = l
+	s.net.tcpListeners[key] = l
 	return l, nil
 }
 
-// tcpKey finds a listener: by the router of its home (nil: the internet) and its address there.
-type tcpKey struct {
-	home *Router
-	at   netip.AddrPort
+// tcpListenerKey finds a listener: by the router of its home (nil: the internet) and its address there.
+type tcpListenerKey struct {
+	router *Router
+	addr   netip.AddrPort
 }
 
 // Accept waits for a connection.
 func (l *tcpListener) Accept() (net.Conn, error) {
 	select {
-	case c := <-l.queue:
+	case c := <-l.backlog:
 		return c, nil
 	case <-l.done:
 		return nil, net.ErrClosed
@@ -144,7 +144,7 @@ func (l *tcpListener) Accept() (net.Conn, error) {
 
 // Close ends listening.
 func (l *tcpListener) Close() error {
-	l.close()
+	l.closeOnce()
 	return nil
 }
 
@@ -153,81 +153,81 @@ func (l *tcpListener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.local) 
 
 // dialTCP connects to whoever listens at dst, as far as routers let it through. What
 // nobody answers waits for ctx.
-func (s *Spot) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, error) {
-	l, seenAs, p := s.lookTCP(dst)
+func (s *Machine) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, error) {
+	l, seenAs, p := s.resolveTCPRoute(dst)
 	if l == nil && p != nil {
-		if !wait(ctx, 2*p.latency()) {
+		if !sleepCtx(ctx, 2*p.latency()) {
 			return nil, ctx.Err()
 		}
 		return nil, syscall.ECONNREFUSED
 	}
-	if l == nil || !p.open() {
+	if l == nil || !p.isUp() {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	local := netip.AddrPortFrom(s.addr, s.net.port())
-	there, back := newFlow(p, false), newFlow(p, true)
-	if !wait(ctx, p.latency()) {
+	local := netip.AddrPortFrom(s.addr, s.net.randomPort())
+	forward, reverse := newTCPFlow(p, false), newTCPFlow(p, true)
+	if !sleepCtx(ctx, p.latency()) {
 		return nil, ctx.Err()
 	}
-	server := &tcpConn{local: l.local, remote: seenAs, in: there, out: back}
+	server := &tcpConn{local: l.local, remote: seenAs, in: forward, out: reverse}
 	select {
-	case l.queue <- server:
+	case l.backlog <- server:
 	case <-l.done:
 		return nil, syscall.ECONNREFUSED
 	default: // the backlog is full
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	client := &tcpConn{local: local, remote: dst, in: back, out: there}
-	if !wait(ctx, p.latency()) {
+	client := &tcpConn{local: local, remote: dst, in: reverse, out: forward}
+	if !sleepCtx(ctx, p.latency()) {
 		client.Close()
 		return nil, ctx.Err()
 	}
 	return client, nil
 }
 
-// lookTCP finds the listener, how it sees the caller, and the way between them. A
+// resolveTCPRoute finds the listener, how it sees the caller, and the way between them. A
 // way without a listener refuses; no way at all is silence.
-func (s *Spot) lookTCP(dst netip.AddrPort) (*tcpListener, netip.AddrPort, *path) {
+func (s *Machine) resolveTCPRoute(dst netip.AddrPort) (*tcpListener, netip.AddrPort, *tcpPath) {
 	n := s.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if s.router != nil && dst.Addr().IsPrivate() {
-		l := n.tcp[tcpKey{s.router, dst}]
+		l := n.tcpListeners[tcpListenerKey{s.router, dst}]
 		if l == nil {
 			return nil, netip.AddrPort{}, nil
 		}
-		return l, netip.AddrPortFrom(s.addr, n.port()), &path{net: n, near: true, from: s, to: l.spot}
+		return l, netip.AddrPortFrom(s.addr, n.randomPort()), &tcpPath{net: n, sameLAN: true, from: s, to: l.machine}
 	}
-	out := s.router.chain()
+	out := s.router.pathToInternet()
 	seen := s.addr
 	if len(out) > 0 {
-		seen = out[len(out)-1].wan
+		seen = out[len(out)-1].wanAddr
 	}
-	p := &path{net: n, from: s, out: out}
-	seenAs := netip.AddrPortFrom(seen, n.port())
+	p := &tcpPath{net: n, from: s, outboundRouters: out}
+	seenAs := netip.AddrPortFrom(seen, n.randomPort())
 	if r := n.routers[dst.Addr()]; r != nil {
-		spot := r.forwards[dst.Port()]
-		if spot == nil || len(out) > 0 && out[len(out)-1] == r && !r.hairpin {
+		machine := r.portForwards[dst.Port()]
+		if machine == nil || len(out) > 0 && out[len(out)-1] == r && !r.hairpin {
 			return nil, seenAs, nil
 		}
-		p.in = []*Router{r}
-		p.to = spot
-		p.note()
-		return n.tcp[tcpKey{r, spot.Addr()}], seenAs, p
+		p.inboundRouters = []*Router{r}
+		p.to = machine
+		p.recordWANAddrs()
+		return n.tcpListeners[tcpListenerKey{r, machine.Addr()}], seenAs, p
 	}
-	l := n.tcp[tcpKey{nil, dst}]
+	l := n.tcpListeners[tcpListenerKey{nil, dst}]
 	if l == nil {
 		return nil, seenAs, nil
 	}
-	p.to = l.spot
-	p.note()
+	p.to = l.machine
+	p.recordWANAddrs()
 	return l, seenAs, p
 }
 
-// wait sleeps; it reports false when ctx ended first.
-func wait(ctx context.Context, d time.Duration) bool {
+// sleepCtx sleeps; it reports false when ctx ended first.
+func sleepCtx(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

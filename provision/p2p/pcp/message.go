@@ -10,24 +10,24 @@ import (
 
 // Sizes and numbers of RFC 6887. All integers are big-endian.
 const (
-	version     = 2
-	opMap       = 1
-	responseBit = 0x80
-	mapSize     = 60 // header of 24 bytes and the 36 of MAP
-	maxMessage  = 1100
+	pcpVersion     = 2
+	opcodeMap      = 1
+	responseBit    = 0x80
+	mapMessageSize = 60 // header of 24 bytes and the 36 of MAP
+	maxMessageSize = 1100
 )
 
 // Protocols by their IANA numbers.
 const (
-	TCP uint8 = 6
-	UDP uint8 = 17
+	ProtocolTCP uint8 = 6
+	ProtocolUDP uint8 = 17
 )
 
-// Result is the router's answer to a request (RFC 6887, 7.4); 0 is success.
-type Result uint8
+// ResultCode is the router's answer to a request (RFC 6887, 7.4); 0 is success.
+type ResultCode uint8
 
 // String returns the name of the RFC.
-func (r Result) String() string {
+func (r ResultCode) String() string {
 	names := [...]string{
 		"success", "unsupported version", "not authorized", "malformed request", "unsupported opcode", "unsupported option",
 		"malformed option", "network failure", "no resources", "unsupported protocol", "user exceeded quota",
@@ -40,68 +40,68 @@ func (r Result) String() string {
 }
 
 // Error makes a result an error.
-func (r Result) Error() string { return "router refuses: " + r.String() }
+func (r ResultCode) Error() string { return "router refuses: " + r.String() }
 
-// mapping is a MAP request, or the answer to one.
-type mapping struct {
-	lifetime time.Duration // whole seconds; 0 ends the mapping
-	client   netip.Addr    // of a request
-	result   Result        // of an answer
-	epoch    uint32        // of an answer: seconds since the router lost its mappings
-	nonce    [12]byte
-	protocol uint8
-	internal uint16
-	external netip.AddrPort // suggested, or assigned
+// mapMessage is a MAP request, or the answer to one.
+type mapMessage struct {
+	lifetime     time.Duration // whole seconds; 0 ends the mapping
+	clientAddr   netip.Addr    // of a request
+	result       ResultCode    // of an answer
+	epoch        uint32        // of an answer: seconds since the router lost its mappings
+	nonce        [12]byte
+	protocol     uint8
+	internalPort uint16
+	externalAddr netip.AddrPort // suggested, or assigned
 }
 
-// request encodes a MAP request (RFC 6887, 7.1 and 11.1).
-func (m mapping) request() []byte {
-	b := make([]byte, mapSize)
-	b[0], b[1] = version, opMap
+// encodeRequest encodes a MAP request (RFC 6887, 7.1 and 11.1).
+func (m mapMessage) encodeRequest() []byte {
+	b := make([]byte, mapMessageSize)
+	b[0], b[1] = pcpVersion, opcodeMap
 	binary.BigEndian.PutUint32(b[4:], uint32(m.lifetime/time.Second))
-	client := m.client.As16()
+	client := m.clientAddr.As16()
 	copy(b[8:24], client[:])
-	m.tail(b)
+	m.encodePayload(b)
 	return b
 }
 
-// answer encodes what a router says to it (RFC 6887, 7.2 and 11.1).
-func (m mapping) answer() []byte {
-	b := make([]byte, mapSize)
-	b[0], b[1], b[3] = version, opMap|responseBit, byte(m.result)
+// encodeResponse encodes what a router says to it (RFC 6887, 7.2 and 11.1).
+func (m mapMessage) encodeResponse() []byte {
+	b := make([]byte, mapMessageSize)
+	b[0], b[1], b[3] = pcpVersion, opcodeMap|responseBit, byte(m.result)
 	binary.BigEndian.PutUint32(b[4:], uint32(m.lifetime/time.Second))
 	binary.BigEndian.PutUint32(b[8:], m.epoch)
-	m.tail(b)
+	m.encodePayload(b)
 	return b
 }
 
-func (m mapping) tail(b []byte) {
+func (m mapMessage) encodePayload(b []byte) {
 	copy(b[24:36], m.nonce[:])
 	b[36] = m.protocol
-	binary.BigEndian.PutUint16(b[40:], m.internal)
-	binary.BigEndian.PutUint16(b[42:], m.external.Port())
-	external := m.external.Addr().As16()
+	binary.BigEndian.PutUint16(b[40:], m.internalPort)
+	binary.BigEndian.PutUint16(b[42:], m.externalAddr.Port())
+	external := m.externalAddr.Addr().As16()
 	copy(b[44:60], external[:])
 }
 
-var errMessage = errors.New("no answer of PCP")
+var errInvalidResponse = errors.New("no answer of PCP")
 
-// readAnswer decodes an answer to a MAP request. Options behind it are not read.
-func readAnswer(b []byte) (m mapping, err error) {
-	if len(b) < 24 || len(b) > maxMessage || len(b)%4 != 0 || b[0] != version || b[1] != opMap|responseBit {
+// decodeResponse decodes an answer to a MAP request. Options behind it are not read.
+func decodeResponse(b []byte) (m mapMessage, err error) {
+	if len(b) < 24 || len(b) > maxMessageSize || len(b)%4 != 0 || b[0] != pcpVersion || b[1] != opcodeMap|responseBit {
 		// A router that knows only NAT-PMP answers with version 0 and "unsupported version".
-		return m, errMessage
+		return m, errInvalidResponse
 	}
-	m.result = Result(b[3])
+	m.result = ResultCode(b[3])
 	m.lifetime = time.Duration(binary.BigEndian.Uint32(b[4:])) * time.Second
 	m.epoch = binary.BigEndian.Uint32(b[8:])
-	if len(b) < mapSize {
-		return m, errMessage
+	if len(b) < mapMessageSize {
+		return m, errInvalidResponse
 	}
 	copy(m.nonce[:], b[24:36])
 	m.protocol = b[36]
-	m.internal = binary.BigEndian.Uint16(b[40:])
+	m.internalPort = binary.BigEndian.Uint16(b[40:])
 	addr := netip.AddrFrom16([16]byte(b[44:60])).Unmap()
-	m.external = netip.AddrPortFrom(addr, binary.BigEndian.Uint16(b[42:]))
+	m.externalAddr = netip.AddrPortFrom(addr, binary.BigEndian.Uint16(b[42:]))
 	return m, nil
 }

@@ -25,117 +25,117 @@ type Mapper interface {
 var (
 	_ Mapper = (*nat.NAT)(nil)
 	_ Mapper = (*pcp.Client)(nil)
-	_ Mapper = routers(nil)
+	_ Mapper = multiMapper(nil)
 )
 
-// Says is what the router answered when it was asked to pass our port through.
-type Says int
+// Status is what the router answered when it was asked to pass our port through.
+type Status int
 
 const (
-	NotAsked Says = iota // or not yet
-	Silent               // no router answers: it has no UPnP, NAT-PMP or PCP, or it is switched off
-	Refuses
-	Private // it passes the port, at an address that nobody outside can reach: another NAT is behind it
-	Passes
+	StatusNotRequested Status = iota // or not yet
+	StatusNoRouter                   // no router answers: it has no UPnP, NAT-PMP or PCP, or it is switched off
+	StatusRefused
+	StatusPrivateAddr // it passes the port, at an address that nobody outside can reach: another NAT is behind it
+	StatusMapped
 )
 
 // String returns one word.
-func (r Says) String() string {
+func (r Status) String() string {
 	return [...]string{"not asked", "silent", "refuses", "private", "passes"}[r]
 }
 
 const (
-	patience = 10 * time.Second // to find a router
-	again    = 5 * time.Minute  // to look for one again
-	look     = 15 * time.Second // at what it says
+	discoveryTimeout    = 10 * time.Second // to find a router
+	rediscoveryInterval = 5 * time.Minute  // to look for one again
+	statusPollInterval  = 15 * time.Second // at what it says
 )
 
-// Keeper keeps a port passed through.
-type Keeper struct {
-	Find      func(context.Context) (Mapper, error) // nil = Find
-	Port      int
-	More      []int                        // ports of other doors, TCP alone; what becomes of them is not told
-	WantsMore func() bool                  // whether More are to be mapped at this moment; nil: never
-	Said      func(Says, []netip.AddrPort) // hears what the router says, again and again
-	Log       *slog.Logger
+// Manager keeps a port passed through.
+type Manager struct {
+	FindRouter      func(context.Context) (Mapper, error) // nil = Find
+	Port            int
+	ExtraTCPPorts   []int                          // ports of other doors, TCP alone; what becomes of them is not told
+	WantsExtraPorts func() bool                    // whether More are to be mapped at this moment; nil: never
+	OnStatus        func(Status, []netip.AddrPort) // hears what the router says, again and again
+	Log             *slog.Logger
 }
 
 // Run asks until ctx ends. Routers come, go, and change their mind.
-func (k Keeper) Run(ctx context.Context) {
+func (k Manager) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		finding, cancel := context.WithTimeout(ctx, patience)
-		r, err := k.Find(finding)
+		discoverCtx, cancel := context.WithTimeout(ctx, discoveryTimeout)
+		r, err := k.FindRouter(discoverCtx)
 		cancel()
 		if err != nil {
-			k.Said(Silent, nil)
-			pause(ctx, again)
+			k.OnStatus(StatusNoRouter, nil)
+			sleepCtx(ctx, rediscoveryInterval)
 			continue
 		}
-		k.keep(ctx, r)
+		k.maintainMappings(ctx, r)
 		r.Close()
 	}
 }
 
-// sweeper is a Mapper that can remove mappings which an earlier run has left behind.
-type sweeper interface {
-	sweep(ctx context.Context, ports []int) error
+// staleMappingRemover is a Mapper that can remove mappings which an earlier run has left behind.
+type staleMappingRemover interface {
+	removeStaleMappings(ctx context.Context, ports []int) error
 }
 
-func (k Keeper) wantsMore() bool { return k.WantsMore != nil && k.WantsMore() }
+func (k Manager) wantsExtraPorts() bool { return k.WantsExtraPorts != nil && k.WantsExtraPorts() }
 
-// keep returns when ctx ends, the box has moved, WantsMore has changed, or the router has refused for a while: there
+// maintainMappings returns when ctx ends, the box has moved, WantsExtraPorts has changed, or the router has refused for a while: there
 // may be another one by then.
-func (k Keeper) keep(ctx context.Context, r Mapper) {
+func (k Manager) maintainMappings(ctx context.Context, r Mapper) {
 	for _, protocol := range []string{"udp", "tcp"} {
 		if err := r.AddMapping(ctx, protocol, k.Port); err != nil {
 			k.Log.Debug("port not mapped", "protocol", protocol, "err", err)
 		}
 	}
-	if s, ok := r.(sweeper); ok && len(k.More) > 0 {
-		if err := s.sweep(ctx, k.More); err != nil {
+	if s, ok := r.(staleMappingRemover); ok && len(k.ExtraTCPPorts) > 0 {
+		if err := s.removeStaleMappings(ctx, k.ExtraTCPPorts); err != nil {
 			k.Log.Debug("old mappings not removed", "err", err)
 		}
 	}
-	more := k.wantsMore()
-	for i := 0; more && i < len(k.More); i++ {
-		if err := r.AddMapping(ctx, "tcp", k.More[i]); err != nil {
-			k.Log.Debug("port not mapped", "port", k.More[i], "err", err)
+	wantExtra := k.wantsExtraPorts()
+	for i := 0; wantExtra && i < len(k.ExtraTCPPorts); i++ {
+		if err := r.AddMapping(ctx, "tcp", k.ExtraTCPPorts[i]); err != nil {
+			k.Log.Debug("port not mapped", "port", k.ExtraTCPPorts[i], "err", err)
 		}
 	}
-	for refused := time.Duration(0); refused < again; refused += look {
-		says, mapped := k.mappings(r)
-		k.Said(says, mapped)
-		if says != Refuses {
-			refused = 0
+	for refusedFor := time.Duration(0); refusedFor < rediscoveryInterval; refusedFor += statusPollInterval {
+		status, mapped := k.mappingStatus(r)
+		k.OnStatus(status, mapped)
+		if status != StatusRefused {
+			refusedFor = 0
 		}
-		if !pause(ctx, look) {
+		if !sleepCtx(ctx, statusPollInterval) {
 			return
 		}
-		if p, ok := r.(placed); ok && p.moved() || k.wantsMore() != more {
+		if p, ok := r.(discoveredMapper); ok && p.routeChanged() || k.wantsExtraPorts() != wantExtra {
 			return // closing r gives all ports back
 		}
 	}
 }
 
-func (k Keeper) mappings(r Mapper) (says Says, mapped []netip.AddrPort) {
-	says = Refuses
+func (k Manager) mappingStatus(r Mapper) (status Status, mapped []netip.AddrPort) {
+	status = StatusRefused
 	for _, protocol := range []string{"udp", "tcp"} {
 		a, ok := r.GetMapping(protocol, k.Port)
 		a = netip.AddrPortFrom(a.Addr().Unmap(), a.Port())
 		switch {
 		case !ok || a.Port() == 0:
 		case !netaddr.IsPublic(a.Addr()): // it promises what it cannot keep
-			says = max(says, Private)
+			status = max(status, StatusPrivateAddr)
 		default:
-			says = Passes
+			status = StatusMapped
 			mapped = append(mapped, a)
 		}
 	}
-	return says, mapped
+	return status, mapped
 }
 
-// pause waits; it reports false when ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleepCtx waits; it reports false when ctx ended first.
+func sleepCtx(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

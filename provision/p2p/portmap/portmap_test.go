@@ -11,59 +11,59 @@ import (
 	"time"
 )
 
-// fake is a router that says at which address the port is; "" = it refuses.
-type fake struct {
-	at     string
-	asked  int
-	closed bool
+// fakeMapper is a router that says at which address the port is; "" = it refuses.
+type fakeMapper struct {
+	externalAddr string
+	requestCount int
+	closed       bool
 }
 
-func (f *fake) AddMapping(context.Context, string, int) error {
-	f.asked++
-	if f.at == "" {
+func (f *fakeMapper) AddMapping(context.Context, string, int) error {
+	f.requestCount++
+	if f.externalAddr == "" {
 		return errors.New("refused")
 	}
 	return nil
 }
 
-func (f *fake) GetMapping(string, int) (netip.AddrPort, bool) {
-	a, err := netip.ParseAddrPort(f.at)
+func (f *fakeMapper) GetMapping(string, int) (netip.AddrPort, bool) {
+	a, err := netip.ParseAddrPort(f.externalAddr)
 	return a, err == nil
 }
 
-func (f *fake) Close() error { f.closed = true; return nil }
+func (f *fakeMapper) Close() error { f.closed = true; return nil }
 
 // Rule: a port at an address that nobody outside can reach (RFC 1918, RFC 6598) is none,
 // and one way by which it is passed is enough.
-func TestWhatTheRouterSays(t *testing.T) {
+func TestManager_ReportsMappingStatus(t *testing.T) {
 	for _, c := range []struct {
 		at     []string // by each way
-		says   Says
+		status Status
 		mapped string
 	}{
-		{[]string{"8.0.0.1:4717"}, Passes, "8.0.0.1:4717"},
-		{[]string{""}, Refuses, ""},
-		{[]string{"100.64.3.4:4717"}, Private, ""},
-		{[]string{"10.1.2.3:4717"}, Private, ""},
-		{[]string{"192.168.8.2:4717", ""}, Private, ""},
-		{[]string{"[fd00::1]:4717"}, Private, ""},
-		{[]string{"", "8.0.0.1:31000"}, Passes, "8.0.0.1:31000"},
-		{[]string{"100.64.3.4:4717", "[2600::5]:4717"}, Passes, "[2600::5]:4717"},
-		{[]string{"[2600::5]:4717", "100.64.3.4:4717"}, Passes, "[2600::5]:4717"},
-		{[]string{"[2600::5]:4717", "8.0.0.1:31000"}, Passes, "8.0.0.1:31000"},
+		{[]string{"8.0.0.1:4717"}, StatusMapped, "8.0.0.1:4717"},
+		{[]string{""}, StatusRefused, ""},
+		{[]string{"100.64.3.4:4717"}, StatusPrivateAddr, ""},
+		{[]string{"10.1.2.3:4717"}, StatusPrivateAddr, ""},
+		{[]string{"192.168.8.2:4717", ""}, StatusPrivateAddr, ""},
+		{[]string{"[fd00::1]:4717"}, StatusPrivateAddr, ""},
+		{[]string{"", "8.0.0.1:31000"}, StatusMapped, "8.0.0.1:31000"},
+		{[]string{"100.64.3.4:4717", "[2600::5]:4717"}, StatusMapped, "[2600::5]:4717"},
+		{[]string{"[2600::5]:4717", "100.64.3.4:4717"}, StatusMapped, "[2600::5]:4717"},
+		{[]string{"[2600::5]:4717", "8.0.0.1:31000"}, StatusMapped, "8.0.0.1:31000"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var ways routers
+			var mappers multiMapper
 			for _, at := range c.at {
-				ways = append(ways, &fake{at: at})
+				mappers = append(mappers, &fakeMapper{externalAddr: at})
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			var says Says
+			var status Status
 			var mapped []netip.AddrPort
-			k := Keeper{
-				Find: func(context.Context) (Mapper, error) { return ways, nil }, Port: 4717, Log: slog.New(slog.DiscardHandler),
-				Said: func(s Says, m []netip.AddrPort) { says, mapped = s, m },
+			k := Manager{
+				FindRouter: func(context.Context) (Mapper, error) { return mappers, nil }, Port: 4717, Log: slog.New(slog.DiscardHandler),
+				OnStatus: func(s Status, m []netip.AddrPort) { status, mapped = s, m },
 			}
 			go k.Run(ctx)
 			time.Sleep(time.Second)
@@ -72,48 +72,48 @@ func TestWhatTheRouterSays(t *testing.T) {
 			if c.mapped != "" {
 				want = []netip.AddrPort{netip.MustParseAddrPort(c.mapped), netip.MustParseAddrPort(c.mapped)}
 			}
-			if says != c.says || !slices.Equal(mapped, want) {
-				t.Errorf("%v: got %v at %v, want %v", c.at, says, mapped, c.says)
+			if status != c.status || !slices.Equal(mapped, want) {
+				t.Errorf("%v: got %v at %v, want %v", c.at, status, mapped, c.status)
 			}
 		})
 	}
 }
 
 // Rule: a router that goes on refusing is left after a while: there may be another one.
-func TestARefusingRouterIsLookedForAgain(t *testing.T) {
+func TestManager_RediscoversAfterRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		var all []*fake
-		k := Keeper{Port: 1, Log: slog.New(slog.DiscardHandler), Said: func(Says, []netip.AddrPort) {}}
-		k.Find = func(context.Context) (Mapper, error) {
-			all = append(all, &fake{})
+		var all []*fakeMapper
+		k := Manager{Port: 1, Log: slog.New(slog.DiscardHandler), OnStatus: func(Status, []netip.AddrPort) {}}
+		k.FindRouter = func(context.Context) (Mapper, error) {
+			all = append(all, &fakeMapper{})
 			return all[len(all)-1], nil
 		}
 		go k.Run(ctx)
-		time.Sleep(again + time.Minute)
+		time.Sleep(rediscoveryInterval + time.Minute)
 		synctest.Wait()
-		if len(all) != 2 || !all[0].closed || all[1].closed || all[0].asked != 2 {
+		if len(all) != 2 || !all[0].closed || all[1].closed || all[0].requestCount != 2 {
 			t.Errorf("%d routers", len(all))
 		}
 	})
 }
 
 // Rule: a box with another address asks anew, though the port is still passed to the old one.
-func TestABoxThatMovedAsksAnew(t *testing.T) {
+func TestManager_RemapsAfterAddressChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		night := time.Now().Add(time.Hour)
-		var all []*fake
-		k := Keeper{Port: 1, Log: slog.New(slog.DiscardHandler), Said: func(Says, []netip.AddrPort) {}}
-		k.Find = func(context.Context) (Mapper, error) {
-			f, before := &fake{at: "8.0.0.1:1"}, time.Now().Before(night)
+		var all []*fakeMapper
+		k := Manager{Port: 1, Log: slog.New(slog.DiscardHandler), OnStatus: func(Status, []netip.AddrPort) {}}
+		k.FindRouter = func(context.Context) (Mapper, error) {
+			f, before := &fakeMapper{externalAddr: "8.0.0.1:1"}, time.Now().Before(night)
 			all = append(all, f)
-			return placed{routers{f}, func() bool { return time.Now().Before(night) != before }}, nil
+			return discoveredMapper{multiMapper{f}, func() bool { return time.Now().Before(night) != before }}, nil
 		}
 		ctx, cancel := context.WithDeadline(t.Context(), night.Add(time.Minute))
 		defer cancel()
 		k.Run(ctx)
-		if len(all) != 2 || all[1].asked != 2 {
+		if len(all) != 2 || all[1].requestCount != 2 {
 			t.Errorf("%d routers, want 2", len(all))
 		}
 	})

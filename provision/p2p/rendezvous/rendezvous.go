@@ -35,49 +35,49 @@ const (
 	maxProviders = 4 // looked at for one box
 )
 
-// ErrNobody says that no stranger answers.
-var ErrNobody = errors.New("rendezvous: no stranger answers")
+// ErrNoDHTPeers says that no stranger answers.
+var ErrNoDHTPeers = errors.New("rendezvous: no stranger answers")
 
 // Config says how strangers are met.
 type Config struct {
-	// Host makes a host that listens nowhere, for the talk with strangers. Its name
+	// NewHost makes a host that listens nowhere, for the talk with strangers. Its name
 	// must not be that of the box.
-	Host func(...libp2p.Option) (host.Host, error)
-	// Bootstrap is whom to ask first; nil = the public DHT's own.
-	Bootstrap []peer.AddrInfo
-	Logger    *slog.Logger // nil = none
+	NewHost func(...libp2p.Option) (host.Host, error)
+	// BootstrapPeers is whom to ask first; nil = the public DHT's own.
+	BootstrapPeers []peer.AddrInfo
+	Logger         *slog.Logger // nil = none
 }
 
-// Strangers is a client of the DHT. It is safe for concurrent use.
-type Strangers struct {
-	cfg   Config
-	host  host.Host
-	dht   *dht.IpfsDHT
-	addrs atomic.Pointer[[]ma.Multiaddr] // of the box, as last announced
+// DHTClient is a client of the DHT. It is safe for concurrent use.
+type DHTClient struct {
+	cfg            Config
+	host           host.Host
+	dht            *dht.IpfsDHT
+	announcedAddrs atomic.Pointer[[]ma.Multiaddr] // of the box, as last announced
 
-	announcing sync.Mutex // one at a time
+	announceMu sync.Mutex // one at a time
 }
 
-var _ io.Closer = (*Strangers)(nil)
+var _ io.Closer = (*DHTClient)(nil)
 
-// Meet connects to the DHT.
-func Meet(ctx context.Context, cfg Config) (*Strangers, error) {
+// Connect connects to the DHT.
+func Connect(ctx context.Context, cfg Config) (*DHTClient, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Strangers{cfg: cfg}
-	s.addrs.Store(&[]ma.Multiaddr{})
-	if cfg.Bootstrap == nil {
-		s.cfg.Bootstrap = dht.GetDefaultBootstrapPeerAddrInfos()
+	s := &DHTClient{cfg: cfg}
+	s.announcedAddrs.Store(&[]ma.Multiaddr{})
+	if cfg.BootstrapPeers == nil {
+		s.cfg.BootstrapPeers = dht.GetDefaultBootstrapPeerAddrInfos()
 	}
 	var err error
-	s.host, err = cfg.Host(libp2p.AddrsFactory(func([]ma.Multiaddr) []ma.Multiaddr { return *s.addrs.Load() }))
+	s.host, err = cfg.NewHost(libp2p.AddrsFactory(func([]ma.Multiaddr) []ma.Multiaddr { return *s.announcedAddrs.Load() }))
 	if err != nil {
 		return nil, fmt.Errorf("meet strangers: %w", err)
 	}
-	s.dht, err = dht.New(s.host, dht.Mode(dht.ModeClient), dht.BootstrapPeers(s.cfg.Bootstrap...), dht.DisableAutoRefresh())
+	s.dht, err = dht.New(s.host, dht.Mode(dht.ModeClient), dht.BootstrapPeers(s.cfg.BootstrapPeers...), dht.DisableAutoRefresh())
 	if err == nil {
-		err = s.begin(ctx)
+		err = s.bootstrap(ctx)
 	}
 	if err != nil {
 		s.Close()
@@ -86,28 +86,28 @@ func Meet(ctx context.Context, cfg Config) (*Strangers, error) {
 	return s, nil
 }
 
-// begin connects to those who are asked first, and learns of their neighbours.
-func (s *Strangers) begin(ctx context.Context) error {
+// bootstrap connects to those who are asked first, and learns of their neighbours.
+func (s *DHTClient) bootstrap(ctx context.Context) error {
 	var wg sync.WaitGroup
-	var met atomic.Int32
-	for _, p := range s.cfg.Bootstrap {
+	var connected atomic.Int32
+	for _, p := range s.cfg.BootstrapPeers {
 		wg.Go(func() {
 			if s.host.Connect(ctx, p) == nil {
-				met.Add(1)
+				connected.Add(1)
 			}
 		})
 	}
 	wg.Wait()
-	if met.Load() == 0 {
-		return ErrNobody
+	if connected.Load() == 0 {
+		return ErrNoDHTPeers
 	}
-	look := time.NewTicker(50 * time.Millisecond)
-	defer look.Stop()
+	ticker := time.NewTicker(50 * time.Millisecond)
+	defer ticker.Stop()
 	for s.dht.RoutingTable().Size() == 0 { // whoever is met is first asked whether it serves
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-ctx.Done():
-			return ErrNobody
+			return ErrNoDHTPeers
 		}
 	}
 	select {
@@ -119,15 +119,15 @@ func (s *Strangers) begin(ctx context.Context) error {
 }
 
 // Close ends the talk.
-func (s *Strangers) Close() error {
+func (s *DHTClient) Close() error {
 	if s.dht != nil {
 		s.dht.Close()
 	}
 	return s.host.Close()
 }
 
-// place is where the DHT keeps what belongs to a box.
-func place(box ident.BoxID) cid.Cid {
+// dhtKey is where the DHT keeps what belongs to a box.
+func dhtKey(box ident.BoxID) cid.Cid {
 	sum := sha256.Sum256([]byte("redhen box " + string(box)))
 	h, err := multihash.Encode(sum[:], multihash.SHA2_256)
 	if err != nil {
@@ -137,22 +137,22 @@ func place(box ident.BoxID) cid.Cid {
 }
 
 // Announce tells where a box is. Strangers forget it after a day or two.
-func (s *Strangers) Announce(ctx context.Context, box ident.BoxID, addrs []ma.Multiaddr) error {
-	s.announcing.Lock()
-	defer s.announcing.Unlock()
+func (s *DHTClient) Announce(ctx context.Context, box ident.BoxID, addrs []ma.Multiaddr) error {
+	s.announceMu.Lock()
+	defer s.announceMu.Unlock()
 	addrs = slices.Clone(addrs[:min(len(addrs), maxAddrs)])
-	s.addrs.Store(&addrs)
-	if err := s.dht.Provide(ctx, place(box), true); err != nil {
+	s.announcedAddrs.Store(&addrs)
+	if err := s.dht.Provide(ctx, dhtKey(box), true); err != nil {
 		return fmt.Errorf("announce: %w", err)
 	}
 	return nil
 }
 
-// Find returns where a box said it is, the newest or not: hints, proved by connecting.
-func (s *Strangers) Find(ctx context.Context, box ident.BoxID) (addrs []ma.Multiaddr) {
+// FindAddrs returns where a box said it is, the newest or not: hints, proved by connecting.
+func (s *DHTClient) FindAddrs(ctx context.Context, box ident.BoxID) (addrs []ma.Multiaddr) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for p := range s.dht.FindProvidersAsync(ctx, place(box), maxProviders) {
+	for p := range s.dht.FindProvidersAsync(ctx, dhtKey(box), maxProviders) {
 		for _, a := range p.Addrs[:min(len(p.Addrs), maxAddrs)] {
 			if !slices.ContainsFunc(addrs, a.Equal) {
 				addrs = append(addrs, a)
@@ -165,8 +165,8 @@ func (s *Strangers) Find(ctx context.Context, box ident.BoxID) (addrs []ma.Multi
 	return addrs
 }
 
-// Relays returns strangers that offer to relay, those met first.
-func (s *Strangers) Relays(ctx context.Context, max int) (list []peer.AddrInfo) {
+// RelayCandidates returns strangers that offer to relay, those met first.
+func (s *DHTClient) RelayCandidates(ctx context.Context, max int) (list []peer.AddrInfo) {
 	for _, p := range s.dht.RoutingTable().ListPeers() {
 		if ctx.Err() != nil || len(list) == max {
 			break
@@ -180,5 +180,5 @@ func (s *Strangers) Relays(ctx context.Context, max int) (list []peer.AddrInfo) 
 	return list
 }
 
-// Patience is how long a search may take: the public DHT is wide.
-const Patience = 30 * time.Second
+// QueryTimeout is how long a search may take: the public DHT is wide.
+const QueryTimeout = 30 * time.Second

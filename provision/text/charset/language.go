@@ -7,12 +7,12 @@ import (
 	"unicode/utf8"
 )
 
-// language is what one with Latin letters has beyond a to z, and which of those it hardly
+// languageProfile is what one with Latin letters has beyond a to z, and which of those it hardly
 // writes. In the wrong coding a text has letters of several, or the rare ones of one.
-type language struct{ often, seldom, never string }
+type languageProfile struct{ commonLetters, rareLetters, unusedLetters string }
 
-func western() []language {
-	return []language{
+func westernLanguages() []languageProfile {
+	return []languageProfile{
 		{"äöüß", "é", ""},             // German
 		{"éèàêçù", "âôîûëïœ", "kw"},   // French
 		{"áéíóúñ", "üºª", "kw"},       // Spanish
@@ -26,8 +26,8 @@ func western() []language {
 	}
 }
 
-func central() []language {
-	return []language{
+func centralEuropeanLanguages() []languageProfile {
+	return []languageProfile{
 		{"ąęłóśżćń", "ź", "vq"},         // Polish
 		{"áíéěřčšžýů", "úňťďó", "wq"},   // Czech
 		{"áíéčšžýúťľ", "ôäňďóĺŕ", "wq"}, // Slovak
@@ -37,43 +37,43 @@ func central() []language {
 	}
 }
 
-func turkish() []language { return []language{{"ıiüşçğö", "â", "wqj"}} } // i is the small İ
+func turkishLanguages() []languageProfile { return []languageProfile{{"ıiüşçğö", "â", "wqj"}} } // i is the small İ
 
-func baltic() []language {
-	return []language{
+func balticLanguages() []languageProfile {
+	return []languageProfile{
 		{"ėšųąįžčū", "ę", "wqh"},   // Lithuanian
 		{"āēīšūņļ", "žķģč", "wqy"}, // Latvian
 		{"äõüö", "šž", "wqyc"},     // Estonian
 	}
 }
 
-// fit tells how much the Latin letters of a text speak for it, in the language that they suit best.
-func fit(text string, languages []language) float64 {
+// bestLanguageScore tells how much the Latin letters of a text speak for it, in the language that they suit best.
+func bestLanguageScore(text string, languages []languageProfile) float64 {
 	counts := map[rune]float64{}
 	for _, r := range text {
 		if unicode.Is(unicode.Latin, r) {
 			counts[r]++
 		}
 	}
-	best := language{}.fit(counts, "")
+	best := languageProfile{}.score(counts, "")
 	var neighbours string
 	for _, l := range languages {
-		neighbours += l.often + l.seldom
+		neighbours += l.commonLetters + l.rareLetters
 	}
 	for _, l := range languages {
-		best = max(best, l.fit(counts, neighbours))
+		best = max(best, l.score(counts, neighbours))
 	}
 	return best / 1000
 }
 
-// fit is in whole thousandths, so that its sum is the same in any order. The letters of
+// score is in whole thousandths, so that its sum is the same in any order. The letters of
 // neighbours count little against it: names have them.
-func (l language) fit(counts map[rune]float64, neighbours string) (sum float64) {
+func (l languageProfile) score(counts map[rune]float64, neighbours string) (sum float64) {
 	for r, n := range counts {
-		small := unicode.ToLower(r)
+		lower := unicode.ToLower(r)
 		if r >= utf8.RuneSelf {
-			sum += n * math.Round(capital(r, among(small, l.often, 900, among(small, l.seldom, 600, among(small, neighbours, -200, -1000)))))
-		} else if strings.ContainsRune(l.never, r) {
+			sum += n * math.Round(discountUpperCase(r, scoreIfIn(lower, l.commonLetters, 900, scoreIfIn(lower, l.rareLetters, 600, scoreIfIn(lower, neighbours, -200, -1000)))))
+		} else if strings.ContainsRune(l.unusedLetters, r) {
 			sum -= 150 * min(n, 3)
 		}
 	}

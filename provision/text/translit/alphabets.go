@@ -9,53 +9,53 @@ import (
 // The tables of whole alphabets. Where a country says how passports and signs are
 // written, that holds; else what people use.
 var (
-	// alphabets are what unidecode writes otherwise than people do: Icelandic, Azerbaijani,
+	// overrideTable are what unidecode writes otherwise than people do: Icelandic, Azerbaijani,
 	// Georgian (2002), and Armenian without the apostrophes.
-	alphabets = table(`ə a þ th ð d đ d œ oe æ ae ŋ ng
+	overrideTable = parseTable(`ə a þ th ð d đ d œ oe æ ae ŋ ng
 		ა a ბ b გ g დ d ე e ვ v ზ z თ t ი i კ k ლ l მ m ნ n ო o პ p ჟ zh რ r ს s ტ t უ u ფ p ქ k ღ gh ყ q
 		შ sh ჩ ch ც ts ძ dz წ ts ჭ ch ხ kh ჯ j ჰ h
 		ու u ^ո vo ^ե ye և ev ա a բ b գ g դ d ե e զ z է e ը y թ t ժ zh ի i լ l խ kh ծ ts կ k հ h ձ dz ղ gh ճ ch մ m
 		յ y ն n շ sh ո o չ ch պ p ջ j ռ r ս s վ v տ t ր r ց ts ւ v փ p ք k օ o ֆ f`)
 
-	common = ` а a б b в v г g д d е e ж zh з z и i й y к k л l м m н n о o п p р r с s т t у u ф f х kh ц ts ч ch ш sh щ shch
+	commonCyrillicPairs = ` а a б b в v г g д d е e ж zh з z и i й y к k л l м m н n о o п p р r с s т t у u ф f х kh ц ts ч ch ш sh щ shch
 		ъ - ы y ь - э e ю yu я ya ё e ў u і i ї yi є ye ґ g ә a ғ g қ k ң n ө o ұ u ү u һ h җ j ѓ gj ќ kj ѕ dz ђ dj ј j љ lj њ nj ћ c џ dz`
 
-	russian    = table(`ий$ y ый$ y ия$ ia` + common)
-	ukrainian  = table(`зг zgh ^є ye ^ї yi ^й y ^ю yu ^я ya г h и y є ie ї i й i ю iu я ia` + common) // 2010
-	belarusian = table(`г h` + common)
-	bulgarian  = table(`ия$ ia щ sht ъ a ь y х h` + common)
-	serbian    = table(`ж z х h ц c ч c ш s` + common) // as it is typed without its accents
-	macedonian = table(`х h ц c џ dj` + common)
+	russianTable    = parseTable(`ий$ y ый$ y ия$ ia` + commonCyrillicPairs)
+	ukrainianTable  = parseTable(`зг zgh ^є ye ^ї yi ^й y ^ю yu ^я ya г h и y є ie ї i й i ю iu я ia` + commonCyrillicPairs) // 2010
+	belarusianTable = parseTable(`г h` + commonCyrillicPairs)
+	bulgarianTable  = parseTable(`ия$ ia щ sht ъ a ь y х h` + commonCyrillicPairs)
+	serbianTable    = parseTable(`ж z х h ц c ч c ш s` + commonCyrillicPairs) // as it is typed without its accents
+	macedonianTable = parseTable(`х h ц c џ dj` + commonCyrillicPairs)
 
-	greekTable = table(`ου ou αυ aV ευ eV ηυ iV ^μπ b γγ ng γξ nx γχ nch α a β v γ g δ d ε e ζ z η i θ th ι i κ k λ l μ m ν n ξ x
+	greekTable = parseTable(`ου ou αυ aV ευ eV ηυ iV ^μπ b γγ ng γξ nx γχ nch α a β v γ g δ d ε e ζ z η i θ th ι i κ k λ l μ m ν n ξ x
 		ο o π p ρ r σ s ς s τ t υ y φ f χ ch ψ ps ω o`)
-	greekAfterVowel = table(`Vth fth Vk fk Vx fx Vp fp Vs fs Vt ft Vf f Vch fch V v`)
+	greekDiphthongTable = parseTable(`Vth fth Vk fk Vx fx Vp fp Vs fs Vt ft Vf f Vch fch V v`)
 )
 
-// cyrillicOf tells the language by letters that the others do not have.
-func cyrillicOf(name string) *strings.Replacer {
+// cyrillicTableFor tells the language by letters that the others do not have.
+func cyrillicTableFor(name string) *strings.Replacer {
 	has := func(letters string) bool { return strings.ContainsAny(name, letters) }
 	switch {
 	case has("ѓќѕ"):
-		return macedonian
+		return macedonianTable
 	case has("ђјљњћџ"):
-		return serbian
+		return serbianTable
 	case has("әғқңөұүһ"):
-		return russian // Kazakh and its neighbours
+		return russianTable // Kazakh and its neighbours
 	case has("єїґ"):
-		return ukrainian
+		return ukrainianTable
 	case has("ў"), has("і") && has("ыэё"):
-		return belarusian
+		return belarusianTable
 	case has("і"):
-		return ukrainian
-	case hardInside(name):
-		return bulgarian
+		return ukrainianTable
+	case hasBulgarianHardSign(name):
+		return bulgarianTable
 	}
-	return russian
+	return russianTable
 }
 
-// hardInside finds the hard sign where only Bulgarian has it, as a vowel.
-func hardInside(name string) bool {
+// hasBulgarianHardSign finds the hard sign where only Bulgarian has it, as a vowel.
+func hasBulgarianHardSign(name string) bool {
 	for i, r := range name {
 		if next := name[i+len(string(r)):]; r == 'ъ' && len(next) > 1 && !strings.ContainsAny(next[:2], "еёюя ") {
 			return true
@@ -64,7 +64,7 @@ func hardInside(name string) bool {
 	return false
 }
 
-func readGreek(word string) string {
+func romanizeGreek(word string) string {
 	word = strings.ReplaceAll(norm.NFD.String(word), "\u0301", "") // what parts two vowels stays
-	return greekAfterVowel.Replace(greekTable.Replace("^" + word))
+	return greekDiphthongTable.Replace(greekTable.Replace("^" + word))
 }

@@ -8,25 +8,25 @@ import (
 
 // Hebrew and Arabic leave most vowels out. Names that many people bear, and some words of
 // addresses, are known by heart; in others a consonant that could not be said gets an a.
-var semiticTable = table(`^ال al ^וו v ^ב b ^ו v ^י y ^א a ^ע a ^ה h ^و w ^ي y ^ی y ^ع a ה$ a ית$ it
+var semiticTable = parseTable(`^ال al ^וו v ^ב b ^ו v ^י y ^א a ^ע a ^ה h ^و w ^ي y ^ی y ^ع a ה$ a ית$ it
 		א a ב v ג g ד d ה h ו o ז z ח h ט t י i כ k ך kh ל l מ m ם m נ n ן n ס s ע a פ p ף f צ ts ץ ts ק k ר r ש sh ת t
 		ا a أ a إ i آ a ٱ a ء - ب b ت t ث th ج j ح h خ kh د d ذ dh ر r ز z س s ش sh ص s ض d ط t ظ z ع a غ gh ف f ق q
 		ك k ل l م m ن n ه h و u ي i ى a ة a ئ i ؤ u پ p چ ch ژ zh گ g ک k ی i ٹ t ڈ d ڑ r ں n ے e ہ h ھ h ۀ a
 		َ a ُ u ِ i`)
 
-func readSemitic(word string) string {
-	plain := withoutMarks(word)
-	if known := reading("he", plain) + reading("ar", plain); known != "" {
+func romanizeSemitic(word string) string {
+	unmarked := stripMarks(word)
+	if known := lookupPronunciation("he", unmarked) + lookupPronunciation("ar", unmarked); known != "" {
 		return known
 	}
-	if rest, ok := strings.CutPrefix(plain, "ال"); ok && reading("ar", rest) != "" {
-		return "al" + reading("ar", rest)
+	if rest, ok := strings.CutPrefix(unmarked, "ال"); ok && lookupPronunciation("ar", rest) != "" {
+		return "al" + lookupPronunciation("ar", rest)
 	}
-	return sayable(semiticTable.Replace("^" + word + "$"))
+	return insertVowels(semiticTable.Replace("^" + word + "$"))
 }
 
-// withoutMarks drops vowel signs and other marks, and writes Persian letters as Arabic ones.
-func withoutMarks(word string) string {
+// stripMarks drops vowel signs and other marks, and writes Persian letters as Arabic ones.
+func stripMarks(word string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case norm.NFD.PropertiesString(string(r)).CCC() != 0:
@@ -40,16 +40,16 @@ func withoutMarks(word string) string {
 	}, word)
 }
 
-// sayable puts an a between consonants, unless the first of them ends a syllable.
-func sayable(s string) string {
+// insertVowels puts an a between consonants, unless the first of them ends a syllable.
+func insertVowels(s string) string {
 	var b strings.Builder
-	begins := false // the last sound begins a syllable
-	for _, c := range sounds(s) {
+	startsSyllable := false // the last sound begins a syllable
+	for _, c := range splitSounds(s) {
 		vowel := strings.Contains("aeiou", c)
-		if begins && !vowel {
+		if startsSyllable && !vowel {
 			b.WriteByte('a')
 		}
-		begins = !vowel && !endsInVowel(b.String())
+		startsSyllable = !vowel && !endsInVowel(b.String())
 		b.WriteString(c)
 	}
 	return b.String()
@@ -57,8 +57,8 @@ func sayable(s string) string {
 
 func endsInVowel(s string) bool { return s != "" && strings.ContainsAny(s[len(s)-1:], "aeiou") }
 
-// sounds cuts letters into sounds: sh, th, kh, gh, ch, zh, dh and ts are one each.
-func sounds(s string) (list []string) {
+// splitSounds cuts letters into sounds: sh, th, kh, gh, ch, zh, dh and ts are one each.
+func splitSounds(s string) (list []string) {
 	for _, r := range s {
 		c, last := string(r), ""
 		if r < 'a' || r > 'z' {

@@ -6,22 +6,22 @@ import "strings"
 // come out otherwise than they are said.
 
 const (
-	thaiSigns = "ะัาำิีึืุู็" // vowels above, below and behind a consonant
-	thaiFirst = "เแโใไ"       // those in front of it
-	thaiTones = "่้๊๋"
+	thaiVowelSigns    = "ะัาำิีึืุู็" // vowels above, below and behind a consonant
+	thaiLeadingVowels = "เแโใไ"       // those in front of it
+	thaiToneMarks     = "่้๊๋"
 )
 
 func isThaiConsonant(r rune) bool { return r >= 'ก' && r <= 'ฮ' && r != 'ฤ' && r != 'ฦ' }
 
-// thaiSounds are a consonant at the beginning of a syllable, and at its end.
-func thaiSounds(r rune) (begin, end string) {
-	for _, of := range strings.Fields(`กkk ขฃคฅฆkhk งngng จcht ฉชฌcht ซst ญyn ฎดdt ฏตtt ฐฑฒถทธtht ณนnn บbp ปpp ผphp ฝfp พภphp ฟfp มmm
+// thaiConsonantSounds are a consonant at the beginning of a syllable, and at its end.
+func thaiConsonantSounds(r rune) (begin, end string) {
+	for _, row := range strings.Fields(`กkk ขฃคฅฆkhk งngng จcht ฉชฌcht ซst ญyn ฎดdt ฏตtt ฐฑฒถทธtht ณนnn บbp ปpp ผphp ฝfp พภphp ฟfp มmm
 		ยyi รrn ลฬln วwo ศษสst หhh ฮhh อ`) {
-		thai := strings.TrimRight(of, "abcdefghijklmnopqrstuvwxyz")
+		thai := strings.TrimRight(row, "abcdefghijklmnopqrstuvwxyz")
 		if !strings.ContainsRune(thai, r) {
 			continue
 		}
-		latin := of[len(thai):]
+		latin := row[len(thai):]
 		if strings.HasSuffix(latin, "ng") {
 			return "ng", "ng"
 		}
@@ -33,16 +33,16 @@ func thaiSounds(r rune) (begin, end string) {
 	return "", ""
 }
 
-// thaiWord is a word that is read from its beginning on.
-type thaiWord struct {
+// thaiParser is a word that is read from its beginning on.
+type thaiParser struct {
 	rest []rune
 	out  strings.Builder
 }
 
-func readThai(word string) string {
-	w := &thaiWord{}
+func romanizeThai(word string) string {
+	w := &thaiParser{}
 	word = strings.Map(func(r rune) rune {
-		if strings.ContainsRune(thaiTones, r) {
+		if strings.ContainsRune(thaiToneMarks, r) {
 			return -1
 		}
 		return r
@@ -61,26 +61,26 @@ func readThai(word string) string {
 		w.rest = append(w.rest, r)
 	}
 	for len(w.rest) > 0 {
-		w.syllable()
+		w.parseSyllable()
 	}
 	return w.out.String()
 }
 
-func (w *thaiWord) at(i int) rune {
+func (w *thaiParser) peek(i int) rune {
 	if i < len(w.rest) {
 		return w.rest[i]
 	}
 	return 0
 }
 
-func (w *thaiWord) has(i int, of string) bool {
-	return w.at(i) != 0 && strings.ContainsRune(of, w.at(i))
+func (w *thaiParser) peekIn(i int, set string) bool {
+	return w.peek(i) != 0 && strings.ContainsRune(set, w.peek(i))
 }
 
-// take goes on when these letters come next.
-func (w *thaiWord) take(letters string) bool {
+// consume goes on when these letters come next.
+func (w *thaiParser) consume(letters string) bool {
 	for i, r := range []rune(letters) {
-		if w.at(i) != r {
+		if w.peek(i) != r {
 			return false
 		}
 	}
@@ -88,80 +88,80 @@ func (w *thaiWord) take(letters string) bool {
 	return true
 }
 
-// ends reports whether the next letter is a consonant that ends a syllable.
-func (w *thaiWord) ends() bool {
-	return isThaiConsonant(w.at(0)) && w.at(0) != 'อ' && !w.has(1, thaiSigns) && !(w.at(1) == 'อ' && !w.has(2, thaiSigns))
+// atFinalConsonant reports whether the next letter is a consonant that ends a syllable.
+func (w *thaiParser) atFinalConsonant() bool {
+	return isThaiConsonant(w.peek(0)) && w.peek(0) != 'อ' && !w.peekIn(1, thaiVowelSigns) && !(w.peek(1) == 'อ' && !w.peekIn(2, thaiVowelSigns))
 }
 
-func (w *thaiWord) syllable() {
-	var first rune
-	if w.has(0, thaiFirst) {
-		first = w.at(0)
+func (w *thaiParser) parseSyllable() {
+	var leading rune
+	if w.peekIn(0, thaiLeadingVowels) {
+		leading = w.peek(0)
 		w.rest = w.rest[1:]
 	}
-	if !isThaiConsonant(w.at(0)) {
+	if !isThaiConsonant(w.peek(0)) {
 		if len(w.rest) > 0 {
 			w.rest = w.rest[1:]
 		}
 		return
 	}
-	w.begin(first != 0)
-	vowel, open := w.vowel(first)
+	w.parseOnset(leading != 0)
+	vowel, open := w.parseVowel(leading)
 	if vowel == "" {
 		vowel = "a"
-		if w.ends() {
+		if w.atFinalConsonant() {
 			vowel = "o"
 		}
 	}
 	w.out.WriteString(vowel)
-	if open && w.ends() {
-		_, end := thaiSounds(w.at(0))
+	if open && w.atFinalConsonant() {
+		_, end := thaiConsonantSounds(w.peek(0))
 		w.out.WriteString(end)
 		w.rest = w.rest[1:]
 	}
 }
 
-// begin reads the one or two consonants before the vowel.
-func (w *thaiWord) begin(early bool) {
-	r := w.at(0)
+// parseOnset reads the one or two consonants before the vowel.
+func (w *thaiParser) parseOnset(hasLeadingVowel bool) {
+	r := w.peek(0)
 	w.rest = w.rest[1:]
-	begin, _ := thaiSounds(r)
-	vowelNext := w.has(1, thaiSigns)
+	begin, _ := thaiConsonantSounds(r)
+	vowelNext := w.peekIn(1, thaiVowelSigns)
 	switch {
-	case r == 'ห' && w.has(0, "งญนมยรลว") && (early || vowelNext):
+	case r == 'ห' && w.peekIn(0, "งญนมยรลว") && (hasLeadingVowel || vowelNext):
 		begin = "" // it only changes the tone
-	case strings.ContainsRune("กขคตปผพ", r) && (w.has(0, "รล") && (early || vowelNext) || w.at(0) == 'ว' && vowelNext):
+	case strings.ContainsRune("กขคตปผพ", r) && (w.peekIn(0, "รล") && (hasLeadingVowel || vowelNext) || w.peek(0) == 'ว' && vowelNext):
 		w.out.WriteString(begin)
 	default:
 		w.out.WriteString(begin)
 		return
 	}
-	second, _ := thaiSounds(w.at(0))
+	second, _ := thaiConsonantSounds(w.peek(0))
 	w.rest = w.rest[1:]
 	w.out.WriteString(second)
 }
 
-// vowel reads what is written around the consonant; open: a consonant may follow.
-func (w *thaiWord) vowel(first rune) (said string, open bool) {
+// parseVowel reads what is written around the consonant; open: a consonant may follow.
+func (w *thaiParser) parseVowel(leading rune) (romanized string, open bool) {
 	spellings := map[rune]string{
 		'เ': "ียะ=ia ีย=ia ือ=uea อะ=oe อ=oe ิ=oe ย=oei าะ=o า=ao ็=e ะ=e =e",
 		'แ': "ะ=ae ็=ae =ae", 'โ': "ะ=o =o", 'ใ': "=ai", 'ไ': "ย=ai =ai",
 		0: "ัวะ=ua ัว=ua ั=a รร=a ำ=am า=a ะ=a ิ=i ี=i ึ=ue ือ=ue ื=ue ุ=u ู=u",
-	}[first]
+	}[leading]
 	for _, s := range strings.Split(spellings, " ") {
 		signs, sound, _ := strings.Cut(s, "=")
-		if signs == "ย" && w.has(1, thaiSigns) {
+		if signs == "ย" && w.peekIn(1, thaiVowelSigns) {
 			continue
 		}
-		if w.take(signs) {
+		if w.consume(signs) {
 			return sound, !strings.HasSuffix(sound, "ai") && sound != "am" && sound != "ao"
 		}
 	}
 	switch {
-	case w.at(0) == 'ว' && isThaiConsonant(w.at(1)) && !w.has(2, thaiSigns):
+	case w.peek(0) == 'ว' && isThaiConsonant(w.peek(1)) && !w.peekIn(2, thaiVowelSigns):
 		w.rest = w.rest[1:]
 		return "ua", true
-	case w.at(0) == 'อ' && !w.has(1, thaiSigns):
+	case w.peek(0) == 'อ' && !w.peekIn(1, thaiVowelSigns):
 		w.rest = w.rest[1:]
 		return "o", true
 	}

@@ -30,18 +30,18 @@ var (
 	ErrNotDirectory = errors.New("catalog: not a directory")
 	// ErrBadName says that nothing can have that name.
 	ErrBadName = errors.New("catalog: not a possible name")
-	// ErrInvalid says that a write is over a limit or contradicts itself. Such a
+	// ErrInvalidWrite says that a write is over a limit or contradicts itself. Such a
 	// write is never proposed; one in the log stops the shard.
-	ErrInvalid = errors.New("catalog: not a valid write")
+	ErrInvalidWrite = errors.New("catalog: not a valid write")
 )
 
 // WriteID names one write for ever: the box that accepted it, the incarnation that
 // the box drew when it started, and a number that counts up from 1 within it. It
 // also names the version that a write made. The zero value names none.
 type WriteID struct {
-	Box ident.BoxID `cbor:"1,keyasint,omitempty"`
-	Inc uint64      `cbor:"2,keyasint,omitempty"`
-	Seq uint64      `cbor:"3,keyasint,omitempty"`
+	Box         ident.BoxID `cbor:"1,keyasint,omitempty"`
+	Incarnation uint64      `cbor:"2,keyasint,omitempty"`
+	Seq         uint64      `cbor:"3,keyasint,omitempty"`
 }
 
 // IsZero reports whether the ID names none.
@@ -49,7 +49,7 @@ func (id WriteID) IsZero() bool { return id == WriteID{} }
 
 // Compare orders IDs by box, incarnation and number.
 func (id WriteID) Compare(other WriteID) int {
-	return cmp.Or(cmp.Compare(id.Box, other.Box), cmp.Compare(id.Inc, other.Inc), cmp.Compare(id.Seq, other.Seq))
+	return cmp.Or(cmp.Compare(id.Box, other.Box), cmp.Compare(id.Incarnation, other.Incarnation), cmp.Compare(id.Seq, other.Seq))
 }
 
 // String returns "BOX.INCARNATION.NUMBER", the last two in hex: safe in an ETag.
@@ -58,7 +58,7 @@ func (id WriteID) String() string {
 	if id.IsZero() {
 		return ""
 	}
-	return string(id.Box) + "." + strconv.FormatUint(id.Inc, 16) + "." + strconv.FormatUint(id.Seq, 16)
+	return string(id.Box) + "." + strconv.FormatUint(id.Incarnation, 16) + "." + strconv.FormatUint(id.Seq, 16)
 }
 
 // ParseWriteID reads what String wrote.
@@ -69,7 +69,7 @@ func ParseWriteID(s string) (WriteID, error) {
 	n, errSeq := strconv.ParseUint(seq, 16, 64)
 	id := WriteID{ident.BoxID(box), i, n}
 	if errInc != nil || errSeq != nil || id.String() != s || id.check() != nil {
-		return WriteID{}, fmt.Errorf("%w: write ID %q", ErrInvalid, s)
+		return WriteID{}, fmt.Errorf("%w: write ID %q", ErrInvalidWrite, s)
 	}
 	return id, nil
 }
@@ -81,11 +81,11 @@ type NodeID [16]byte
 // Root is the directory at the top of the space. It cannot be moved or removed.
 var Root NodeID
 
-// NodeOf returns the ID of the node that a write makes, if it makes one.
-func NodeOf(id WriteID) NodeID {
+// NodeIDFor returns the ID of the node that a write makes, if it makes one.
+func NodeIDFor(id WriteID) NodeID {
 	b := make([]byte, 0, 96)
 	b = append(append(b, id.Box...), 0)
-	b = binary.BigEndian.AppendUint64(b, id.Inc)
+	b = binary.BigEndian.AppendUint64(b, id.Incarnation)
 	sum := sha256.Sum256(binary.BigEndian.AppendUint64(b, id.Seq))
 	return NodeID(sum[:16])
 }
@@ -93,21 +93,21 @@ func NodeOf(id WriteID) NodeID {
 // String returns 32 hex digits.
 func (n NodeID) String() string { return hex.EncodeToString(n[:]) }
 
-// Kind says what an Op does. The numbers are stored: never reused.
-type Kind uint8
+// OpKind says what an Op does. The numbers are stored: never reused.
+type OpKind uint8
 
 // The kinds.
 const (
-	Put      Kind = 1  // a file's content, new or changed
-	Mkdir    Kind = 2  // a directory
-	Move     Kind = 3  // another name or directory for Node
-	Remove   Kind = 4  // Node and all that is in it, kept for 30 days
-	Restore  Kind = 5  // Node from among the removed, or Version as the newest
-	SetProps Kind = 6  // the dead properties of Node, or of the root
-	SetLock  Kind = 7  // a lock on Node, or its refreshing
-	Unlock   Kind = 8  // the end of a lock
-	Purge    Kind = 9  // the end of what was removed, for good; from level 2 on
-	Tidy     Kind = 10 // a step of what the space has left to do; from level 2 on
+	Put      OpKind = 1  // a file's content, new or changed
+	Mkdir    OpKind = 2  // a directory
+	Move     OpKind = 3  // another name or directory for Node
+	Remove   OpKind = 4  // Node and all that is in it, kept for 30 days
+	Restore  OpKind = 5  // Node from among the removed, or Version as the newest
+	SetProps OpKind = 6  // the dead properties of Node, or of the root
+	SetLock  OpKind = 7  // a lock on Node, or its refreshing
+	Unlock   OpKind = 8  // the end of a lock
+	Purge    OpKind = 9  // the end of what was removed, for good; from level 2 on
+	Cleanup  OpKind = 10 // a step of what the space has left to do; from level 2 on
 )
 
 // Condition is judged when the write is applied.
@@ -124,14 +124,14 @@ type Condition struct {
 // the author saw; Node is the file or directory that was there, zero if none. For
 // SetProps, SetLock and Unlock a zero Node with an empty Name is the root.
 type Op struct {
-	Kind Kind   `cbor:"1,keyasint"`
+	Kind OpKind `cbor:"1,keyasint"`
 	Dir  NodeID `cbor:"2,keyasint,omitzero"`
 	Name string `cbor:"3,keyasint,omitempty"`
 	Node NodeID `cbor:"4,keyasint,omitzero"`
-	// Base is what the author saw: for Move the write that put Node where it was
-	// (Entry.Placed), else its version (Entry.Version). Zero: saw none; then Move
+	// BaseWrite is what the author saw: for Move the write that put Node where it was
+	// (Entry.LocationVersion), else its version (Entry.Version). Zero: saw none; then Move
 	// and Remove are done whatever happened meanwhile.
-	Base WriteID `cbor:"5,keyasint,omitzero"`
+	BaseWrite WriteID `cbor:"5,keyasint,omitzero"`
 	// ToDir and ToName are where Move and Restore put Node; Restore without ToName
 	// puts it where it was.
 	ToDir  NodeID `cbor:"6,keyasint,omitzero"`
@@ -143,28 +143,28 @@ type Op struct {
 	// Props are dead properties; for Put an empty map keeps those there are.
 	Props map[string][]byte `cbor:"10,keyasint,omitempty"`
 	If    Condition         `cbor:"11,keyasint,omitzero"`
-	// Version is what Restore makes the newest again; zero: only Node comes back.
-	Version WriteID `cbor:"12,keyasint,omitzero"`
+	// RestoreVersion is what Restore makes the newest again; zero: only Node comes back.
+	RestoreVersion WriteID `cbor:"12,keyasint,omitzero"`
 	// Lock is set for SetLock, and with its Token for Unlock.
 	Lock *Lock `cbor:"13,keyasint,omitempty"`
 	// Overwrite lets Move remove what has the new name.
 	Overwrite bool `cbor:"14,keyasint,omitempty"`
 
-	// What follows is of level 2; Write.For leaves it out where the circle has not come so far.
+	// What follows is of level 2; Write.ForLevel leaves it out where the circle has not come so far.
 
-	// Record makes a Put that of a record: the later change counts, and nothing stands beside.
-	Record bool `cbor:"15,keyasint,omitempty"`
-	// Only names the properties that change; the others stay as they are by then. One that
+	// LastWriterWins makes a Put that of a record: the later change counts, and nothing stands beside.
+	LastWriterWins bool `cbor:"15,keyasint,omitempty"`
+	// ChangedProps names the properties that change; the others stay as they are by then. One that
 	// Props has not is removed. Props has all that the author saw, for level 1.
-	Only []string `cbor:"16,keyasint,omitempty"`
-	// Purge are the rows that a Purge ends.
-	Purge []Mark `cbor:"17,keyasint,omitempty"`
-	// Over is the version that Overwrite is meant for, zero when the author saw none there.
+	ChangedProps []string `cbor:"16,keyasint,omitempty"`
+	// PurgeRefs are the rows that a Purge ends.
+	PurgeRefs []TrashRef `cbor:"17,keyasint,omitempty"`
+	// OverwriteVersion is the version that Overwrite is meant for, zero when the author saw none there.
 	// Another one stays, and Node goes beside it. nil: whatever is there.
-	Over *WriteID `cbor:"18,keyasint,omitempty"`
-	// Saw is how much the author saw in a directory that the op takes away (View.Saw). One with more in it
+	OverwriteVersion *WriteID `cbor:"18,keyasint,omitempty"`
+	// SeenArrivals is how much the author saw in a directory that the op takes away (View.SeenArrivals). One with more in it
 	// stays, if the write is promised. Zero: whatever is in it.
-	Saw uint64 `cbor:"19,keyasint,omitempty"`
+	SeenArrivals uint64 `cbor:"19,keyasint,omitempty"`
 }
 
 // Write is one Op with who, when and after what.
@@ -173,45 +173,45 @@ type Write struct {
 	Author ident.AccountID `cbor:"2,keyasint,omitempty"`
 	// Time is when the box accepted it, Unix milliseconds.
 	Time int64 `cbor:"3,keyasint,omitempty"`
-	// Where is the name of the house that accepted it, for the name of a file that
+	// HouseName is the name of the house that accepted it, for the name of a file that
 	// is kept beside another.
-	Where string `cbor:"4,keyasint,omitempty"`
-	// After are writes that must have been decided before this one.
-	After []WriteID `cbor:"5,keyasint,omitempty"`
-	// Floor says that all writes of this incarnation below it are decided and their
+	HouseName string `cbor:"4,keyasint,omitempty"`
+	// DependsOn are writes that must have been decided before this one.
+	DependsOn []WriteID `cbor:"5,keyasint,omitempty"`
+	// DedupFloor says that all writes of this incarnation below it are decided and their
 	// outcomes known at the box: they may be forgotten. At most ID.Seq.
-	Floor uint64 `cbor:"6,keyasint,omitempty"`
-	Op    Op     `cbor:"7,keyasint"`
+	DedupFloor uint64 `cbor:"6,keyasint,omitempty"`
+	Op         Op     `cbor:"7,keyasint"`
 
 	// Level is zero, or Level: then the space follows those rules from this write on. Only
 	// such a write has what follows.
 	Level uint64 `cbor:"8,keyasint,omitempty"`
-	// Promised says that its author may have been answered with yes before it was decided.
-	Promised bool `cbor:"9,keyasint,omitempty"`
-	// Accepted is the catalog's time (Clock) as the box reckoned it that accepted the write,
+	// EarlyAck says that its author may have been answered with yes before it was decided.
+	EarlyAck bool `cbor:"9,keyasint,omitempty"`
+	// AcceptedAt is the catalog's time (Clock) as the box reckoned it that accepted the write,
 	// Now as the leader did that put it into the log. Zero: not known.
-	Accepted int64 `cbor:"10,keyasint,omitempty"`
-	Now      int64 `cbor:"11,keyasint,omitempty"`
+	AcceptedAt int64 `cbor:"10,keyasint,omitempty"`
+	LeaderTime int64 `cbor:"11,keyasint,omitempty"`
 }
 
 // Status is what became of a write. The numbers are stored: never reused.
 type Status uint8
 
-// The statuses. All but Unresolved and NoHolders use the write's ID up.
+// The statuses. All but Unresolved and TooFewHolders use the write's ID up.
 const (
-	Done         Status = 1  // as meant
-	Beside       Status = 2  // done, at the place or under the name that Outcome tells
-	Precondition Status = 3  // what the author saw or asked for is no longer so
-	NotFound     Status = 4  // the node, its directory or the version does not exist
-	NotDirectory Status = 5  // a file where a directory was meant
-	IsDirectory  Status = 6  // a directory where a file was meant
-	Exists       Status = 7  // the name is taken
-	Cycle        Status = 8  // a directory would be inside itself
-	Locked       Status = 9  // another account holds a lock there
-	TooMany      Status = 10 // over a limit of the space
-	Unresolved   Status = 11 // a write in After is not decided yet: propose again
-	NoHolders    Status = 12 // too few replicas hold its chunks: propose again
-	Stale        Status = 13 // was decided before, and the outcome is forgotten
+	Done               Status = 1  // as meant
+	ConflictCopy       Status = 2  // done, at the place or under the name that Outcome tells
+	PreconditionFailed Status = 3  // what the author saw or asked for is no longer so
+	NotFound           Status = 4  // the node, its directory or the version does not exist
+	NotDirectory       Status = 5  // a file where a directory was meant
+	IsDirectory        Status = 6  // a directory where a file was meant
+	Exists             Status = 7  // the name is taken
+	DirectoryCycle     Status = 8  // a directory would be inside itself
+	Locked             Status = 9  // another account holds a lock there
+	LimitExceeded      Status = 10 // over a limit of the space
+	DependencyPending  Status = 11 // a write in After is not decided yet: propose again
+	TooFewHolders      Status = 12 // too few replicas hold its chunks: propose again
+	StaleDuplicate     Status = 13 // was decided before, and the outcome is forgotten
 )
 
 // String returns the name in lower case.
@@ -246,49 +246,49 @@ type Entry struct {
 	ModTime int64 `cbor:"6,keyasint,omitempty"`
 	// Version is the write that made the content, or the directory; Placed the
 	// write that put it at this place; Author who made the version, at Changed.
-	Version WriteID         `cbor:"7,keyasint,omitzero"`
-	Placed  WriteID         `cbor:"8,keyasint,omitzero"`
-	Author  ident.AccountID `cbor:"9,keyasint,omitempty"`
-	Created int64           `cbor:"10,keyasint,omitempty"`
-	Changed int64           `cbor:"11,keyasint,omitempty"`
+	Version         WriteID         `cbor:"7,keyasint,omitzero"`
+	LocationVersion WriteID         `cbor:"8,keyasint,omitzero"`
+	Author          ident.AccountID `cbor:"9,keyasint,omitempty"`
+	Created         int64           `cbor:"10,keyasint,omitempty"`
+	Changed         int64           `cbor:"11,keyasint,omitempty"`
 	// Content is complete in what Stat, Lookup and Node return. List gives its Size
 	// alone, which no Put accepts for a file that is not empty.
 	Content manifest.Content  `cbor:"12,keyasint,omitzero"`
 	Props   map[string][]byte `cbor:"13,keyasint,omitempty"`
-	// Older counts the versions that were ever replaced; it numbers the next.
-	Older uint32 `cbor:"14,keyasint,omitempty"`
+	// OldVersionCount counts the versions that were ever replaced; it numbers the next.
+	OldVersionCount uint32 `cbor:"14,keyasint,omitempty"`
 	// Digest is that of a directory, from level 2 on. It is told, and never stored here.
 	Digest Digest `cbor:"15,keyasint,omitzero"`
-	// Record is the catalog's time at which a record was changed last; zero for other files.
-	Record int64 `cbor:"16,keyasint,omitempty"`
+	// RecordChangedAt is the catalog's time at which a record was changed last; zero for other files.
+	RecordChangedAt int64 `cbor:"16,keyasint,omitempty"`
 }
 
 // Version is one version of a file.
 type Version struct {
-	ID      WriteID          `cbor:"1,keyasint"`
-	Content manifest.Content `cbor:"2,keyasint"`
-	ModTime int64            `cbor:"3,keyasint,omitempty"`
-	Author  ident.AccountID  `cbor:"4,keyasint,omitempty"`
-	Time    int64            `cbor:"5,keyasint,omitempty"` // when it was accepted
-	Until   int64            `cbor:"6,keyasint,omitempty"` // kept until, in the catalog's time; 0 for the newest
+	ID        WriteID          `cbor:"1,keyasint"`
+	Content   manifest.Content `cbor:"2,keyasint"`
+	ModTime   int64            `cbor:"3,keyasint,omitempty"`
+	Author    ident.AccountID  `cbor:"4,keyasint,omitempty"`
+	Time      int64            `cbor:"5,keyasint,omitempty"` // when it was accepted
+	ExpiresAt int64            `cbor:"6,keyasint,omitempty"` // kept until, in the catalog's time; 0 for the newest
 }
 
-// Removed is a file or directory that can be restored.
-type Removed struct {
+// TrashEntry is a file or directory that can be restored.
+type TrashEntry struct {
 	// Entry is what it was; in a list without content.
 	Entry Entry `cbor:"1,keyasint"`
 	// Path is where it was, if that directory is still known.
-	Path string          `cbor:"2,keyasint,omitempty"`
-	Time int64           `cbor:"3,keyasint"` // of the removal: stored in the catalog's time, told as a date
-	By   ident.AccountID `cbor:"4,keyasint,omitempty"`
-	// Refused is why bytes were never a file: the status of their Put. Else 0.
-	Refused Status `cbor:"5,keyasint,omitempty"`
+	Path      string          `cbor:"2,keyasint,omitempty"`
+	Time      int64           `cbor:"3,keyasint"` // of the removal: stored in the catalog's time, told as a date
+	RemovedBy ident.AccountID `cbor:"4,keyasint,omitempty"`
+	// RejectedStatus is why bytes were never a file: the status of their Put. Else 0.
+	RejectedStatus Status `cbor:"5,keyasint,omitempty"`
 	// Cursor continues a list behind this row.
 	Cursor string `cbor:"6,keyasint,omitempty"`
 	// Date is stored from level 2 on, and told as Time.
 	Date int64 `cbor:"7,keyasint,omitempty"`
-	// Lacks is how many files of a directory have ended before it; from level 2 on.
-	Lacks int `cbor:"8,keyasint,omitempty"`
+	// PurgedFiles is how many files of a directory have ended before it; from level 2 on.
+	PurgedFiles int `cbor:"8,keyasint,omitempty"`
 }
 
 // Lock keeps other accounts from changing a node, and what is in it unless
@@ -305,8 +305,8 @@ type Lock struct {
 	Path string `cbor:"7,keyasint,omitempty"`
 }
 
-// Found is one result of a search.
-type Found struct {
+// SearchResult is one result of a search.
+type SearchResult struct {
 	Path  string `cbor:"1,keyasint"`
 	Entry Entry  `cbor:"2,keyasint"`
 }
@@ -318,6 +318,6 @@ type Stats struct {
 	Files int64 `cbor:"1,keyasint,omitempty"`
 	Dirs  int64 `cbor:"2,keyasint,omitempty"`
 	Bytes int64 `cbor:"3,keyasint,omitempty"`
-	// Kept are the bytes of older versions and of removed files.
-	Kept int64 `cbor:"4,keyasint,omitempty"`
+	// RetainedBytes are the bytes of older versions and of removed files.
+	RetainedBytes int64 `cbor:"4,keyasint,omitempty"`
 }

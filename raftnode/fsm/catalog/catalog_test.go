@@ -17,23 +17,23 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// start is 12 November 2026, noon.
-const start = int64(1794484800000)
+// testStartTime is 12 November 2026, noon.
+const testStartTime = int64(1794484800000)
 
-// space is a catalog under test, and two houses that write into it: ann at Oak
+// testSpace is a catalog under test, and two houses that write into it: ann at Oak
 // Street, bob at Mill Lane.
-type space struct {
-	t     testing.TB
-	state *kv.Layer
-	index uint64
-	now   int64
-	level uint64 // of the writes; zero is the first
-	wrong int64  // by how much the clocks on the walls are
-	seq   map[ident.AccountID]uint64
+type testSpace struct {
+	t         testing.TB
+	state     *kv.Layer
+	index     uint64
+	now       int64
+	level     uint64 // of the writes; zero is the first
+	clockSkew int64  // by how much the clocks on the walls are
+	seq       map[ident.AccountID]uint64
 }
 
-func newSpace(t testing.TB) *space {
-	return &space{t: t, state: kv.NewLayer(kv.Empty{}), now: start, seq: map[ident.AccountID]uint64{}}
+func newTestSpace(t testing.TB) *testSpace {
+	return &testSpace{t: t, state: kv.NewLayer(kv.EmptyReader{}), now: testStartTime, seq: map[ident.AccountID]uint64{}}
 }
 
 const (
@@ -41,21 +41,21 @@ const (
 	bob ident.AccountID = "bob"
 )
 
-func (s *space) view() View { return View{s.state} }
+func (s *testSpace) view() View { return View{s.state} }
 
-func (s *space) locks() []Lock { return s.view().Locks(Clock{s.now, s.now}) }
+func (s *testSpace) locks() []Lock { return s.view().Locks(Clock{s.now, s.now}) }
 
-// write makes a write without applying it.
-func (s *space) write(by ident.AccountID, op Op) Write {
+// newWrite makes a write without applying it.
+func (s *testSpace) newWrite(by ident.AccountID, op Op) Write {
 	s.seq[by]++
 	where := map[ident.AccountID]string{ann: "Oak Street", bob: "Mill Lane"}[by]
-	return Write{ID: WriteID{ident.BoxID("box-" + by), 7, s.seq[by]}, Author: by, Time: s.now + s.wrong, Accepted: s.now, Where: where, Op: op}.For(s.level)
+	return Write{ID: WriteID{ident.BoxID("box-" + by), 7, s.seq[by]}, Author: by, Time: s.now + s.clockSkew, AcceptedAt: s.now, HouseName: where, Op: op}.ForLevel(s.level)
 }
 
-func (s *space) apply(w Write) Outcome {
+func (s *testSpace) apply(w Write) Outcome {
 	s.t.Helper()
 	if w.Level > 0 {
-		w.Now = s.now
+		w.LeaderTime = s.now
 	}
 	if _, err := EncodeWrite(w); err != nil {
 		s.t.Fatal(err)
@@ -68,22 +68,22 @@ func (s *space) apply(w Write) Outcome {
 	return out
 }
 
-func (s *space) do(by ident.AccountID, op Op) Outcome {
+func (s *testSpace) applyOp(by ident.AccountID, op Op) Outcome {
 	s.t.Helper()
-	return s.apply(s.write(by, op))
+	return s.apply(s.newWrite(by, op))
 }
 
-// done is do for what must go as meant.
-func (s *space) done(by ident.AccountID, op Op) Outcome {
+// mustApply is do for what must go as meant.
+func (s *testSpace) mustApply(by ident.AccountID, op Op) Outcome {
 	s.t.Helper()
-	out := s.do(by, op)
+	out := s.applyOp(by, op)
 	if out.Status != Done {
 		s.t.Fatalf("%v %s: %v", op.Kind, op.Name, out.Status)
 	}
 	return out
 }
 
-func (s *space) stat(path string) Entry {
+func (s *testSpace) stat(path string) Entry {
 	s.t.Helper()
 	e, err := s.view().Stat(path)
 	if err != nil {
@@ -92,71 +92,71 @@ func (s *space) stat(path string) Entry {
 	return e
 }
 
-func text(c string) *manifest.Content {
+func inlineContent(c string) *manifest.Content {
 	return &manifest.Content{Size: int64(len(c)), Inline: []byte(c)}
 }
 
-// dirOf returns the directory and name of a path.
-func (s *space) dirOf(path string) (NodeID, string) {
+// splitPath returns the directory and name of a path.
+func (s *testSpace) splitPath(path string) (NodeID, string) {
 	s.t.Helper()
 	i := strings.LastIndexByte(path, '/')
 	return s.stat(path[:max(i, 0)]).Node, path[i+1:]
 }
 
 // putOp is what a door makes of "save these bytes at the path", as things stand.
-func (s *space) putOp(path, bytes string) Op {
+func (s *testSpace) putOp(path, bytes string) Op {
 	s.t.Helper()
-	dir, name := s.dirOf(path)
-	op := Op{Kind: Put, Dir: dir, Name: name, Content: text(bytes), ModTime: s.now}
+	dir, name := s.splitPath(path)
+	op := Op{Kind: Put, Dir: dir, Name: name, Content: inlineContent(bytes), ModTime: s.now}
 	if e, ok := s.view().Lookup(dir, name); ok {
-		op.Node, op.Base = e.Node, e.Version
+		op.Node, op.BaseWrite = e.Node, e.Version
 	}
 	return op
 }
 
-func (s *space) mkdirOp(path string) Op {
+func (s *testSpace) mkdirOp(path string) Op {
 	s.t.Helper()
-	dir, name := s.dirOf(path)
+	dir, name := s.splitPath(path)
 	return Op{Kind: Mkdir, Dir: dir, Name: name}
 }
 
-func (s *space) removeOp(path string) Op {
+func (s *testSpace) removeOp(path string) Op {
 	s.t.Helper()
 	e := s.stat(path)
-	return Op{Kind: Remove, Dir: e.Dir, Name: e.Name, Node: e.Node, Base: e.Version}
+	return Op{Kind: Remove, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.Version}
 }
 
-func (s *space) moveOp(from, to string) Op {
+func (s *testSpace) moveOp(from, to string) Op {
 	s.t.Helper()
 	e := s.stat(from)
-	dir, name := s.dirOf(to)
-	return Op{Kind: Move, Dir: e.Dir, Name: e.Name, Node: e.Node, Base: e.Placed, ToDir: dir, ToName: name}
+	dir, name := s.splitPath(to)
+	return Op{Kind: Move, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.LocationVersion, ToDir: dir, ToName: name}
 }
 
-func (s *space) propsOp(path, value string) Op {
+func (s *testSpace) propsOp(path, value string) Op {
 	s.t.Helper()
 	e := s.stat(path)
-	return Op{Kind: SetProps, Dir: e.Dir, Name: e.Name, Node: e.Node, Base: e.Version, Props: map[string][]byte{"p": []byte(value)}}
+	return Op{Kind: SetProps, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.Version, Props: map[string][]byte{"p": []byte(value)}}
 }
 
-func (s *space) lockOp(path, token string, deep bool) Op {
+func (s *testSpace) lockOp(path, token string, deep bool) Op {
 	s.t.Helper()
 	e := s.stat(path)
-	return Op{Kind: SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &Lock{Token: token, Depth0: !deep, Expires: s.now + s.wrong + hour}}
+	return Op{Kind: SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &Lock{Token: token, Depth0: !deep, Expires: s.now + s.clockSkew + hour}}
 }
 
-func (s *space) put(path, bytes string) Outcome {
+func (s *testSpace) put(path, bytes string) Outcome {
 	s.t.Helper()
-	return s.done(ann, s.putOp(path, bytes))
+	return s.mustApply(ann, s.putOp(path, bytes))
 }
 
-func (s *space) mkdir(path string) Outcome {
+func (s *testSpace) mkdir(path string) Outcome {
 	s.t.Helper()
-	return s.done(ann, s.mkdirOp(path))
+	return s.mustApply(ann, s.mkdirOp(path))
 }
 
 // tree returns everything in the space: path to content, a directory without bytes as "dir".
-func (s *space) tree() map[string]string {
+func (s *testSpace) tree() map[string]string {
 	s.t.Helper()
 	all := map[string]string{}
 	var walk func(dir NodeID, path string)
@@ -181,8 +181,8 @@ func (s *space) tree() map[string]string {
 	return all
 }
 
-// want compares the whole tree with pairs of path and content.
-func (s *space) want(pairs ...string) {
+// wantTree compares the whole tree with pairs of path and content.
+func (s *testSpace) wantTree(pairs ...string) {
 	s.t.Helper()
 	want := map[string]string{}
 	for i := 0; i < len(pairs); i += 2 {
@@ -193,42 +193,42 @@ func (s *space) want(pairs ...string) {
 	}
 }
 
-func (s *space) wantStatus(got Outcome, want Status) {
+func (s *testSpace) wantStatus(got Outcome, want Status) {
 	s.t.Helper()
 	if got.Status != want {
 		s.t.Errorf("got %v, want %v", got.Status, want)
 	}
 }
 
-func TestFirstSteps(t *testing.T) {
-	s := newSpace(t)
+func TestApply_CreatesAndEditsFile(t *testing.T) {
+	s := newTestSpace(t)
 	s.mkdir("/photos")
 	made := s.put("/photos/hen.jpg", "cluck")
-	s.want("/photos", "dir", "/photos/hen.jpg", "cluck")
+	s.wantTree("/photos", "dir", "/photos/hen.jpg", "cluck")
 	e := s.stat("photos/hen.jpg/")
-	if e.Node != made.Node || e.Version != made.Version || e.Placed != made.Version || e.Author != ann ||
-		e.Size != 5 || e.Created != start || e.Changed != start || e.Dir != s.stat("/photos").Node {
+	if e.Node != made.Node || e.Version != made.Version || e.LocationVersion != made.Version || e.Author != ann ||
+		e.Size != 5 || e.Created != testStartTime || e.Changed != testStartTime || e.Dir != s.stat("/photos").Node {
 		t.Errorf("got %+v after %+v", e, made)
 	}
 	s.now += 1000
-	second := s.done(bob, s.putOp("/photos/hen.jpg", "cluck cluck"))
+	second := s.mustApply(bob, s.putOp("/photos/hen.jpg", "cluck cluck"))
 	e = s.stat("/photos/hen.jpg")
-	if e.Node != made.Node || e.Version != second.Version || e.Placed != made.Version || e.Author != bob ||
-		e.Created != start || e.Changed != start+1000 {
+	if e.Node != made.Node || e.Version != second.Version || e.LocationVersion != made.Version || e.Author != bob ||
+		e.Created != testStartTime || e.Changed != testStartTime+1000 {
 		t.Errorf("after the edit: %+v", e)
 	}
 	versions := s.view().Versions(e.Node)
 	if len(versions) != 2 || string(versions[0].Content.Inline) != "cluck cluck" || string(versions[1].Content.Inline) != "cluck" ||
-		versions[1].ID != made.Version || versions[1].Author != ann || versions[1].Until != start+1000+Keep {
+		versions[1].ID != made.Version || versions[1].Author != ann || versions[1].ExpiresAt != testStartTime+1000+RetentionPeriod {
 		t.Errorf("versions %+v", versions)
 	}
-	if d := cmp.Diff(Stats{Files: 1, Dirs: 1, Bytes: 11, Kept: 5}, s.view().Stats()); d != "" {
+	if d := cmp.Diff(Stats{Files: 1, Dirs: 1, Bytes: 11, RetainedBytes: 5}, s.view().Stats()); d != "" {
 		t.Error(d)
 	}
 }
 
-func TestStatRefuses(t *testing.T) {
-	s := newSpace(t)
+func TestStat_RejectsBadPaths(t *testing.T) {
+	s := newTestSpace(t)
 	s.put("/file", "x")
 	for path, want := range map[string]error{
 		"/nothing":  ErrNotFound,
@@ -249,58 +249,58 @@ func TestStatRefuses(t *testing.T) {
 	s.stat("/cafe\u0301")
 }
 
-func TestRestoreRemoved(t *testing.T) {
-	s := newSpace(t)
+func TestRestore_FromTrash(t *testing.T) {
+	s := newTestSpace(t)
 	s.mkdir("/d")
 	s.put("/d/f", "one")
-	s.done(ann, s.removeOp("/d"))
-	s.want()
-	rows := s.view().Removed("", 10)
-	if len(rows) != 1 || rows[0].Path != "/d" || rows[0].By != ann || rows[0].Time != start || !rows[0].Entry.IsDir {
+	s.mustApply(ann, s.removeOp("/d"))
+	s.wantTree()
+	rows := s.view().ListTrash("", 10)
+	if len(rows) != 1 || rows[0].Path != "/d" || rows[0].RemovedBy != ann || rows[0].Time != testStartTime || !rows[0].Entry.IsDir {
 		t.Fatalf("removed: %+v", rows)
 	}
-	s.done(bob, Op{Kind: Restore, Node: rows[0].Entry.Node})
-	s.want("/d", "dir", "/d/f", "one")
-	if len(s.view().Removed("", 10)) != 0 {
+	s.mustApply(bob, Op{Kind: Restore, Node: rows[0].Entry.Node})
+	s.wantTree("/d", "dir", "/d/f", "one")
+	if len(s.view().ListTrash("", 10)) != 0 {
 		t.Error("it is still among the removed")
 	}
-	s.wantStatus(s.do(bob, Op{Kind: Restore, Node: rows[0].Entry.Node}), Done) // is there
-	s.wantStatus(s.do(bob, Op{Kind: Restore, Node: NodeID{1}}), NotFound)
+	s.wantStatus(s.applyOp(bob, Op{Kind: Restore, Node: rows[0].Entry.Node}), Done) // is there
+	s.wantStatus(s.applyOp(bob, Op{Kind: Restore, Node: NodeID{1}}), NotFound)
 }
 
-func TestRestoreBesideAndElsewhere(t *testing.T) {
-	s := newSpace(t)
+func TestRestore_AsConflictCopyOrToNewLocation(t *testing.T) {
+	s := newTestSpace(t)
 	first := s.put("/f", "one")
-	s.done(ann, s.removeOp("/f"))
+	s.mustApply(ann, s.removeOp("/f"))
 	s.put("/f", "two")
-	out := s.do(ann, Op{Kind: Restore, Node: first.Node})
-	s.wantStatus(out, Beside)
-	s.want("/f", "two", "/f (kept at Oak Street, 12 Nov)", "one")
-	s.done(ann, s.removeOp("/f"))
+	out := s.applyOp(ann, Op{Kind: Restore, Node: first.Node})
+	s.wantStatus(out, ConflictCopy)
+	s.wantTree("/f", "two", "/f (kept at Oak Street, 12 Nov)", "one")
+	s.mustApply(ann, s.removeOp("/f"))
 	s.mkdir("/d")
-	gone := s.view().Removed("", 1)[0].Entry
-	s.done(ann, Op{Kind: Restore, Node: gone.Node, ToDir: s.stat("/d").Node, ToName: "back"})
-	s.want("/d", "dir", "/d/back", "two", "/f (kept at Oak Street, 12 Nov)", "one")
+	gone := s.view().ListTrash("", 1)[0].Entry
+	s.mustApply(ann, Op{Kind: Restore, Node: gone.Node, ToDir: s.stat("/d").Node, ToName: "back"})
+	s.wantTree("/d", "dir", "/d/back", "two", "/f (kept at Oak Street, 12 Nov)", "one")
 }
 
-func TestRestoreFromInsideARemovedDirectory(t *testing.T) {
-	s := newSpace(t)
+func TestRestore_FileInsideRemovedDirectory(t *testing.T) {
+	s := newTestSpace(t)
 	s.mkdir("/d")
 	f := s.put("/d/f", "one")
 	s.put("/d/g", "two")
-	s.done(ann, s.removeOp("/d"))
-	s.done(ann, Op{Kind: Restore, Node: f.Node})
-	s.want("/d", "dir", "/d/f", "one")
-	s.done(ann, Op{Kind: Restore, Node: s.view().Removed("", 1)[0].Entry.Node, ToName: "old d"})
-	s.want("/d", "dir", "/d/f", "one", "/old d", "dir", "/old d/g", "two")
+	s.mustApply(ann, s.removeOp("/d"))
+	s.mustApply(ann, Op{Kind: Restore, Node: f.Node})
+	s.wantTree("/d", "dir", "/d/f", "one")
+	s.mustApply(ann, Op{Kind: Restore, Node: s.view().ListTrash("", 1)[0].Entry.Node, ToName: "old d"})
+	s.wantTree("/d", "dir", "/d/f", "one", "/old d", "dir", "/old d/g", "two")
 }
 
-func TestRestoreVersion(t *testing.T) {
-	s := newSpace(t)
+func TestRestore_OldVersion(t *testing.T) {
+	s := newTestSpace(t)
 	one := s.put("/f", "one")
 	s.put("/f", "two")
-	s.done(ann, Op{Kind: Restore, Node: one.Node, Version: one.Version})
-	s.want("/f", "one")
+	s.mustApply(ann, Op{Kind: Restore, Node: one.Node, RestoreVersion: one.Version})
+	s.wantTree("/f", "one")
 	var kept []string
 	for _, v := range s.view().Versions(one.Node) {
 		kept = append(kept, string(v.Content.Inline))
@@ -308,36 +308,36 @@ func TestRestoreVersion(t *testing.T) {
 	if d := cmp.Diff([]string{"one", "two", "one"}, kept); d != "" {
 		t.Error(d)
 	}
-	s.wantStatus(s.do(ann, Op{Kind: Restore, Node: one.Node, Version: WriteID{"x", 1, 1}}), NotFound)
-	s.done(ann, s.removeOp("/f"))
-	s.done(ann, Op{Kind: Restore, Node: one.Node, Version: one.Version})
-	s.want("/f", "one")
+	s.wantStatus(s.applyOp(ann, Op{Kind: Restore, Node: one.Node, RestoreVersion: WriteID{"x", 1, 1}}), NotFound)
+	s.mustApply(ann, s.removeOp("/f"))
+	s.mustApply(ann, Op{Kind: Restore, Node: one.Node, RestoreVersion: one.Version})
+	s.wantTree("/f", "one")
 	d := s.mkdir("/d")
-	s.wantStatus(s.do(ann, Op{Kind: Restore, Node: d.Node, Version: d.Version}), IsDirectory)
+	s.wantStatus(s.applyOp(ann, Op{Kind: Restore, Node: d.Node, RestoreVersion: d.Version}), IsDirectory)
 }
 
-func TestPropsAndRoot(t *testing.T) {
-	s := newSpace(t)
+func TestSetProps_OnFileAndRoot(t *testing.T) {
+	s := newTestSpace(t)
 	s.put("/f", "one")
-	s.done(ann, s.propsOp("/f", "red"))
+	s.mustApply(ann, s.propsOp("/f", "red"))
 	version := s.stat("/f").Version
-	s.done(ann, s.putOp("/f", "two"))
+	s.mustApply(ann, s.putOp("/f", "two"))
 	if e := s.stat("/f"); string(e.Props["p"]) != "red" || e.Version == version {
 		t.Errorf("a put dropped the properties: %+v", e)
 	}
-	s.done(ann, Op{Kind: SetProps, Props: map[string][]byte{"p": []byte("blue")}})
+	s.mustApply(ann, Op{Kind: SetProps, Props: map[string][]byte{"p": []byte("blue")}})
 	if e := s.stat("/"); string(e.Props["p"]) != "blue" || !e.IsDir {
 		t.Errorf("root: %+v", e)
 	}
-	s.want("/f", "two") // the root's own record is not in its list
-	s.done(ann, Op{Kind: SetProps, Name: "f"})
+	s.wantTree("/f", "two") // the root's own record is not in its list
+	s.mustApply(ann, Op{Kind: SetProps, Name: "f"})
 	if e := s.stat("/f"); len(e.Props) != 0 {
 		t.Errorf("cleared by name: %+v", e)
 	}
 }
 
-func TestListInPages(t *testing.T) {
-	s := newSpace(t)
+func TestList_Paginates(t *testing.T) {
+	s := newTestSpace(t)
 	s.mkdir("/d")
 	var want []string
 	for i := range 57 {
@@ -365,19 +365,19 @@ func TestListInPages(t *testing.T) {
 	}
 }
 
-func TestRemovedInPages(t *testing.T) {
-	s := newSpace(t)
+func TestListTrash_Paginates(t *testing.T) {
+	s := newTestSpace(t)
 	want := map[string]bool{}
 	for i := range 25 {
 		s.now += 10
 		path := fmt.Sprintf("/f%02d", i)
 		s.put(path, "x")
-		s.done(ann, s.removeOp(path))
+		s.mustApply(ann, s.removeOp(path))
 		want[path] = true
 	}
 	got, cursor, last := map[string]bool{}, "", s.now+1
 	for {
-		page := s.view().Removed(cursor, 7)
+		page := s.view().ListTrash(cursor, 7)
 		for _, r := range page {
 			if r.Time > last {
 				t.Error("not the latest first")
@@ -394,14 +394,14 @@ func TestRemovedInPages(t *testing.T) {
 	}
 }
 
-func TestSearch(t *testing.T) {
-	s := newSpace(t)
+func TestSearch_IgnoresCaseAndTrash(t *testing.T) {
+	s := newTestSpace(t)
 	s.mkdir("/Hens")
 	s.put("/Hens/Brown HEN.jpg", "x")
 	s.put("/cow", "x")
 	s.mkdir("/gone")
 	s.put("/gone/hen", "x")
-	s.done(ann, s.removeOp("/gone"))
+	s.mustApply(ann, s.removeOp("/gone"))
 	got := map[string]bool{}
 	for _, f := range s.view().Search("hEn", 10) {
 		got[f.Path] = true
@@ -414,16 +414,16 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-func TestContentsAreAllThatMustStay(t *testing.T) {
-	s := newSpace(t)
+func TestContents_IncludeVersionsAndTrash(t *testing.T) {
+	s := newTestSpace(t)
 	s.put("/f", "one")
 	s.put("/f", "two")
 	s.put("/g", "three")
-	s.done(ann, s.removeOp("/g"))
+	s.mustApply(ann, s.removeOp("/g"))
 	s.mkdir("/d")
 	s.put("/d/h", "four")
 	s.put("/d/empty", "")
-	s.done(ann, s.removeOp("/d"))
+	s.mustApply(ann, s.removeOp("/d"))
 	got := map[string]bool{}
 	for c := range s.view().Contents() {
 		got[string(c.Inline)] = true
@@ -436,18 +436,18 @@ func TestContentsAreAllThatMustStay(t *testing.T) {
 	}
 }
 
-// chunked is a content that has chunks.
-func chunked() *manifest.Content {
-	return &manifest.Content{Size: manifest.InlineMax + 1, Chunks: []chunk.Hash{{1}}}
+// chunkedContent is a content that has chunks.
+func chunkedContent() *manifest.Content {
+	return &manifest.Content{Size: manifest.MaxInlineSize + 1, Chunks: []chunk.Hash{{1}}}
 }
 
-func TestIDs(t *testing.T) {
+func TestIDs_FormatParseAndCompare(t *testing.T) {
 	id := WriteID{"12D3KooWabc", 0xfeed, 17}
 	if got, err := ParseWriteID(id.String()); err != nil || got != id || id.String() != "12D3KooWabc.feed.11" {
 		t.Errorf("got %v, %v from %q", got, err, id)
 	}
 	for _, s := range []string{"", "a", "a.b", "a.1", "a.1.", ".1.1", "a.1.0", "a.01.1", "a.1.1.1", "a.1.G", "a.-1.1"} {
-		if got, err := ParseWriteID(s); !errors.Is(err, ErrInvalid) {
+		if got, err := ParseWriteID(s); !errors.Is(err, ErrInvalidWrite) {
 			t.Errorf("%q: got %v, %v", s, got, err)
 		}
 	}
@@ -457,10 +457,10 @@ func TestIDs(t *testing.T) {
 	if (WriteID{"a", 1, 2}).Compare(WriteID{"a", 1, 3}) >= 0 || (WriteID{"b", 0, 0}).Compare(WriteID{"a", 9, 9}) <= 0 {
 		t.Error("order")
 	}
-	if NodeOf(WriteID{"a", 1, 2}) == NodeOf(WriteID{"a", 2, 1}) || NodeOf(WriteID{"a", 1, 2}) == Root {
+	if NodeIDFor(WriteID{"a", 1, 2}) == NodeIDFor(WriteID{"a", 2, 1}) || NodeIDFor(WriteID{"a", 1, 2}) == Root {
 		t.Error("node IDs clash")
 	}
-	if Cycle.String() != "cycle" || Status(99).String() != "status 99" || len(NodeID{}.String()) != 32 {
+	if DirectoryCycle.String() != "cycle" || Status(99).String() != "status 99" || len(NodeID{}.String()) != 32 {
 		t.Error("texts")
 	}
 }

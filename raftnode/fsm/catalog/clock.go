@@ -3,16 +3,16 @@ package catalog
 const (
 	hour = int64(60 * 60 * 1000)
 	day  = 24 * hour
-	// Keep is for how long old versions and removed files stay: 30 days in
+	// RetentionPeriod is for how long old versions and removed files stay: 30 days in
 	// milliseconds of the catalog's time.
-	Keep = 30 * day
-	// maxAhead is how far a clock on the wall may move the catalog's time on at once: a
+	RetentionPeriod = 30 * day
+	// maxClockJump is how far a clock on the wall may move the catalog's time on at once: a
 	// box whose clock is wrong must not purge what others removed yesterday.
-	maxAhead = day
-	// maxLate is how long a write may be on its way in good health, in milliseconds.
-	maxLate = 60_000
-	// longAgo is a time before all others; zero is none.
-	longAgo = 1
+	maxClockJump = day
+	// maxWriteDelay is how long a write may be on its way in good health, in milliseconds.
+	maxWriteDelay = 60_000
+	// earliestTime is a time before all others; zero is none.
+	earliestTime = 1
 )
 
 // Clock is the time of a catalog, in milliseconds.
@@ -27,7 +27,7 @@ type Clock struct {
 
 // Clock returns the time of the last write; zero before the first.
 func (v View) Clock() Clock {
-	m := v.meta()
+	m := v.readMeta()
 	if m.Level < 2 {
 		return Clock{m.Time, m.Time}
 	}
@@ -37,46 +37,46 @@ func (v View) Clock() Clock {
 // Now returns the catalog's time at a box that learns of c, whose wall shows date. Reckoned
 // is what the box made of the catalog's time so far, by the time that it ran; zero after
 // a start. Time has passed since c as far as both say so, and a day at most.
-func (c Clock) Now(reckoned, date int64) int64 {
+func (c Clock) Now(estimated, date int64) int64 {
 	if c.Time == 0 {
 		return date
 	}
-	passed := min(date-c.Date, maxAhead)
-	if reckoned != 0 {
-		passed = min(reckoned-c.Time, max(passed, maxLate))
-	} else if date-c.Date > Keep { // more likely one of the two walls was wrong
+	elapsed := min(date-c.Date, maxClockJump)
+	if estimated != 0 {
+		elapsed = min(estimated-c.Time, max(elapsed, maxWriteDelay))
+	} else if date-c.Date > RetentionPeriod { // more likely one of the two walls was wrong
 		// mutant: a start believes any wall
-		passed = 0
+		elapsed = 0
 	}
-	return c.Time + max(passed, 0)
+	return c.Time + max(elapsed, 0)
 }
 
-// tick moves the catalog's time on.
-func (t *txn) tick() {
-	t.when = t.w.Time
-	if t.old() {
+// advanceClock moves the catalog's time on.
+func (t *txn) advanceClock() {
+	t.writeDate = t.w.Time
+	if t.isLevel1() {
 		if t.meta.Time > 0 {
-			t.when = min(t.when, t.meta.Time+maxAhead)
+			t.writeDate = min(t.writeDate, t.meta.Time+maxClockJump)
 		}
-		t.meta.Time = max(t.meta.Time, t.when)
+		t.meta.Time = max(t.meta.Time, t.writeDate)
 		return
 	}
-	now := t.w.Now
+	now := t.w.LeaderTime
 	if now == 0 { // no leader has seen it yet
-		now = t.w.Accepted
+		now = t.w.AcceptedAt
 	}
-	passed := max(now-t.meta.Time, 0)
-	t.meta.Time, t.meta.Date = t.meta.Time+passed, t.meta.Date+passed
-	if !t.w.Promised { // else its date may be of any day before
+	elapsed := max(now-t.meta.Time, 0)
+	t.meta.Time, t.meta.Date = t.meta.Time+elapsed, t.meta.Date+elapsed
+	if !t.w.EarlyAck { // else its date may be of any day before
 		t.meta.Date = t.w.Time
 	}
 }
 
-// accepted returns the catalog's time at which the write was made. Only one that was
+// acceptedTime returns the catalog's time at which the write was made. Only one that was
 // answered before it was decided can be much older than its place in the log.
-func (t *txn) accepted() int64 {
-	if t.w.Promised && t.w.Accepted > 0 {
-		return min(t.w.Accepted, t.meta.Time)
+func (t *txn) acceptedTime() int64 {
+	if t.w.EarlyAck && t.w.AcceptedAt > 0 {
+		return min(t.w.AcceptedAt, t.meta.Time)
 	}
 	return t.meta.Time
 }

@@ -16,82 +16,82 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// risen returns an empty space of level 2.
-func risen(t testing.TB) *space {
-	s := newSpace(t)
-	s.rise()
+// newLevel2Space returns an empty space of level 2.
+func newLevel2Space(t testing.TB) *testSpace {
+	s := newTestSpace(t)
+	s.upgrade()
 	return s
 }
 
-// rise switches the space, and lets it do all that is left.
-func (s *space) rise() {
+// upgrade switches the space, and lets it do all that is left.
+func (s *testSpace) upgrade() {
 	s.level = 2
-	s.tidy()
+	s.runCleanup()
 }
 
-func (s *space) tidy() (steps int) {
-	for ; steps == 0 || s.view().Untidy(); steps++ {
-		s.done("leader", Op{Kind: Tidy})
+func (s *testSpace) runCleanup() (steps int) {
+	for ; steps == 0 || s.view().NeedsCleanup(); steps++ {
+		s.mustApply("leader", Op{Kind: Cleanup})
 	}
 	checkInvariants(s.t, s.view())
 	return steps
 }
 
-// newer has a write with each thing that level 2 brought.
-func newer() (ws []Write) {
+// level2Writes has a write with each thing that level 2 brought.
+func level2Writes() (ws []Write) {
 	id := WriteID{"box", 1, 2}
 	for _, w := range []Write{
-		{Op: Op{Kind: Tidy}},
-		{Op: Op{Kind: Purge, Purge: []Mark{{Node: NodeID{1}, Placed: id}}}},
+		{Op: Op{Kind: Cleanup}},
+		{Op: Op{Kind: Purge, PurgeRefs: []TrashRef{{Node: NodeID{1}, LocationVersion: id}}}},
 		{Op: Op{Kind: Remove, Name: "d", If: Condition{Digest: Digest{1}}}},
-		{Op: Op{Kind: Put, Name: "r", Content: text("x"), Record: true}},
-		{Op: Op{Kind: SetProps, Only: []string{"p"}}},
-		{Op: Op{Kind: Move, Name: "a", ToName: "b", Over: &WriteID{}}},
-		{Op: Op{Kind: SetProps}, Promised: true},
-		{Op: Op{Kind: SetProps}, Accepted: start},
-		{Op: Op{Kind: SetProps}, Now: start},
+		{Op: Op{Kind: Put, Name: "r", Content: inlineContent("x"), LastWriterWins: true}},
+		{Op: Op{Kind: SetProps, ChangedProps: []string{"p"}}},
+		{Op: Op{Kind: Move, Name: "a", ToName: "b", OverwriteVersion: &WriteID{}}},
+		{Op: Op{Kind: SetProps}, EarlyAck: true},
+		{Op: Op{Kind: SetProps}, AcceptedAt: testStartTime},
+		{Op: Op{Kind: SetProps}, LeaderTime: testStartTime},
 	} {
 		w.ID = id
-		ws = append(ws, w.For(2))
+		ws = append(ws, w.ForLevel(2))
 	}
 	return ws
 }
 
-func TestNothingOfLevel2WithoutSayingSo(t *testing.T) {
-	for i, w := range newer() {
+func TestWrite_Level2FieldsRequireLevel2(t *testing.T) {
+	for i, w := range level2Writes() {
 		b, err := EncodeWrite(w)
 		if got, err2 := DecodeWrite(b); err != nil || err2 != nil || !cmp.Equal(got, w) {
 			t.Errorf("%d: got %+v, %v, %v", i, got, err, err2)
 		}
-		s := newSpace(t)
-		if s.apply(w.For(1)); s.view().Level() != 1 || !s.view().Decided(w.ID) {
+		s := newTestSpace(t)
+		if s.apply(w.ForLevel(1)); s.view().Level() != 1 || !s.view().IsCommitted(w.ID) {
 			t.Errorf("%d, for level 1: it switched the space, or is not decided", i)
 		}
 		for _, w.Level = range []uint64{0, 1, 3} {
-			if _, err := DecodeWrite(encode(w)); !errors.Is(err, ErrInvalid) {
+			if _, err := DecodeWrite(encode(w)); !errors.Is(err, ErrInvalidWrite) {
 				t.Errorf("%d at level %d: got %v", i, w.Level, err)
 			}
 		}
 	}
 }
 
-func TestOnlyAWriteThatIsDecidedSwitches(t *testing.T) {
-	s := newSpace(t)
-	done, waits := s.write(ann, s.mkdirOp("/d")), s.write(ann, s.mkdirOp("/e"))
-	waits.After = []WriteID{{"nobody", 1, 1}}
+func TestUpgrade_RequiresCommittedWrite(t *testing.T) {
+	s := newTestSpace(t)
+	done, waits := s.newWrite(ann, s.mkdirOp("/d")), s.newWrite(ann, s.mkdirOp("/e"))
+	waits.DependsOn = []WriteID{{"nobody", 1, 1}}
 	s.apply(done)
-	before := kv.Hash(s.state)
-	s.apply(done.For(2))
-	s.apply(waits.For(2))
-	if kv.Hash(s.state) != before {
+	before := kv.HashState(s.state)
+	s.apply(done.ForLevel(2))
+	s.apply(waits.ForLevel(2))
+	if kv.HashState(s.state) != before {
 		t.Error("a repeat or a write that waits changed the state")
 	}
-	s.wantStatus(s.apply(s.write(ann, Op{Kind: Remove, Name: "nothing"}).For(2)), NotFound)
-	s.script("ılık=1 ilik=2") // writes of level 1, by the rules of level 2
+	s.wantStatus(s.apply(s.newWrite(ann, Op{Kind: Remove, Name: "nothing"}).ForLevel(2)), NotFound)
+	s.runScript("ılık=1 ilik=2") // writes of level 1, by the rules of level 2
 }
 
-func TestNamesAtTheSwitch(t *testing.T) {
-	long := string(bytes.Repeat([]byte("x"), MaxName-6))
+func TestUpgrade_RenumbersCollidingNames(t *testing.T) {
+	long := string(bytes.Repeat([]byte("x"), MaxNameLen-6))
 	for _, tt := range []struct{ before, after []string }{
 		{[]string{"Maße.txt", "Masse.txt"}, []string{"Maße.txt", "Masse (2).txt"}},
 		{[]string{"MASSE", "Maße"}, []string{"MASSE", "Maße (2)"}},
@@ -101,23 +101,23 @@ func TestNamesAtTheSwitch(t *testing.T) {
 		{[]string{"ılık", "İzmir", "file", "ﬁle"}, []string{"ılık", "İzmir", "file", "ﬁle (2)"}},
 		{[]string{"ss" + long + ".txt", "ß" + long + ".txt"}, []string{"ss" + long + ".txt", "ß" + long[4:] + " (2).txt"}},
 	} {
-		s := newSpace(t)
+		s := newTestSpace(t)
 		var want []string
 		for i, name := range tt.before {
 			s.now++
 			s.put("/"+name, name)
 			want = append(want, "/"+tt.after[i], name)
 		}
-		s.rise()
-		s.want(want...)
+		s.upgrade()
+		s.wantTree(want...)
 	}
 }
 
 // People go on while the names of a large space are converted: what they do is judged by
 // the names that are there, and nothing is overwritten.
-func TestWritesWhileNamesAreConverted(t *testing.T) {
-	base := newSpace(t)
-	for i := range convertAtOnce {
+func TestUpgrade_AllowsWritesDuringConversion(t *testing.T) {
+	base := newTestSpace(t)
+	for i := range upgradeConvertBatch {
 		base.put(fmt.Sprintf("/a%d", i), "")
 	}
 	names := []string{"/zß", "/Zß", "/zss", "/zı", "/zi", "/zİ", "/zßı", "/zssi", "/zßi"}
@@ -128,81 +128,81 @@ func TestWritesWhileNamesAreConverted(t *testing.T) {
 			from, to := names[rnd.IntN(len(names))], names[rnd.IntN(len(names))]
 			op := s.putOp(from, fmt.Sprint(i))
 			if _, err := s.view().Stat(from); err == nil && rnd.IntN(3) > 0 {
-				op = []seen{move(from, to), over(from, to), remove(from)}[rnd.IntN(3)](s)
+				op = []opBuilder{buildMove(from, to), buildOverwritingMove(from, to), buildRemove(from)}[rnd.IntN(3)](s)
 			} else {
 				want[fmt.Sprint(i)] = true
 			}
-			if out := s.do(ann, op); op.Kind != Remove && s.stat(out.Name).Node != out.Node {
+			if out := s.applyOp(ann, op); op.Kind != Remove && s.stat(out.Name).Node != out.Node {
 				t.Fatalf("seed %d: %+v is not where it is said to be", seed, out)
 			}
 		}
-		if !s.view().Rules().Converting {
+		if !s.view().FormatState().Converting {
 			t.Fatal("all was converted at once")
 		}
-		s.tidy()
+		s.runCleanup()
 		for k, b := range s.state.Scan([]byte{tableNames}, nil) {
 			var e Entry
-			if decode(k, b, &e); !converted(k, e) {
+			if decode(k, b, &e); !isConverted(k, e) {
 				t.Errorf("seed %d: %s was left out", seed, e.Name)
 			}
 		}
-		if !maps.Equal(contents(s.view()), want) {
+		if !maps.Equal(contentSet(s.view()), want) {
 			t.Errorf("seed %d: bytes are lost", seed)
 		}
 	}
 }
 
-func TestOneStepOfTheConversionIsSmall(t *testing.T) {
-	s := newSpace(t)
-	const files = convertByTidy / 2
+func TestUpgrade_ConvertsNamesInBatches(t *testing.T) {
+	s := newTestSpace(t)
+	const files = cleanupConvertBatch / 2
 	for i := range files {
 		s.put(fmt.Sprintf("/ışık %d", i), "")
 	}
 	s.level = 2
 	s.put("/one more", "")
-	if got := s.view().Rules().Converted; got != convertAtOnce/4 {
+	if got := s.view().FormatState().ConvertedNames; got != upgradeConvertBatch/4 {
 		t.Errorf("the switch converted %d names", got)
 	}
-	if steps := s.tidy(); steps < 2 || s.view().Rules() != (Rules{Level: 2, Converted: files}) || len(s.view().Search("ISIK 2047", 5)) != 1 {
-		t.Errorf("%d steps, %+v", steps, s.view().Rules())
+	if steps := s.runCleanup(); steps < 2 || s.view().FormatState() != (FormatState{Level: 2, ConvertedNames: files}) || len(s.view().Search("ISIK 2047", 5)) != 1 {
+		t.Errorf("%d steps, %+v", steps, s.view().FormatState())
 	}
 }
 
 // Random histories switch somewhere. No bytes are lost, nothing promised is refused, a digest never stands
 // for two trees, also where some writes were left out, and a month later nothing is left over.
-func TestHistoriesThatSwitch(t *testing.T) {
+func TestUpgrade_PreservesInvariantsInRandomHistories(t *testing.T) {
 	for seed := range uint64(12) {
-		log, trees := history(t, seed, 100, 1000), map[Digest]string{}
+		log, trees := randomHistory(t, seed, 100, 1000), map[Digest]string{}
 		for _, leftOut := range []int{-1, 60, 75} {
-			s := newSpace(t)
+			s := newTestSpace(t)
 			for i, w := range log {
-				if s.now, w.After = max(s.now, w.Time), nil; i >= int(seed)*5 && i%7 != 0 {
-					w.Promised = i%2 == 0
-					w = w.For(2)
+				if s.now, w.DependsOn = max(s.now, w.Time), nil; i >= int(seed)*5 && i%7 != 0 {
+					w.EarlyAck = i%2 == 0
+					w = w.ForLevel(2)
 				}
 				if i == leftOut {
 					continue
 				}
-				if out := s.apply(w); out.Status.Refused() && w.Binding() {
+				if out := s.apply(w); out.Status.IsRejected() && w.MustSucceed() {
 					t.Fatalf("seed %d: %v was promised: %v", seed, w.ID, out.Status)
 				}
-				if c := w.Op.Content; c != nil && !contents(s.view())[string(c.Inline)] {
+				if c := w.Op.Content; c != nil && !contentSet(s.view())[string(c.Inline)] {
 					t.Fatalf("seed %d: %q is nowhere", seed, c.Inline)
 				}
-				s.oneTreeADigest(s.stat("/"), trees)
+				s.checkDigestsUnique(s.stat("/"), trees)
 			}
-			s.rise()
-			s.now += Keep + day
-			s.tidy()
-			s.wantNothingKept()
+			s.upgrade()
+			s.now += RetentionPeriod + day
+			s.runCleanup()
+			s.wantNothingRetained()
 		}
 	}
 }
 
-func (s *space) oneTreeADigest(dir Entry, trees map[Digest]string) (tree string) {
+func (s *testSpace) checkDigestsUnique(dir Entry, trees map[Digest]string) (tree string) {
 	for _, e := range s.view().List(dir.Node, "", 1000) {
 		if tree += e.Name + e.Version.String() + string(e.Props["x"]); e.IsDir {
-			tree += "(" + s.oneTreeADigest(e, trees) + ")"
+			tree += "(" + s.checkDigestsUnique(e, trees) + ")"
 		}
 	}
 	if other, ok := trees[dir.Digest]; ok && other != tree && s.view().Level() == 2 {
@@ -212,37 +212,37 @@ func (s *space) oneTreeADigest(dir Entry, trees map[Digest]string) (tree string)
 	return tree
 }
 
-// wantNothingKept wants no row of what is not in the tree.
-func (s *space) wantNothingKept() {
+// wantNothingRetained wants no row of what is not in the tree.
+func (s *testSpace) wantNothingRetained() {
 	s.t.Helper()
-	for _, table := range []byte{tableNodes, tableContents, tableDigests} {
+	for _, table := range []byte{tableLocations, tableContents, tableDigests} {
 		for k := range s.state.Scan([]byte{table}, nil) {
 			if _, ok := s.view().Node(NodeID(k[1:])); !ok {
 				s.t.Fatalf("left over: %x", k)
 			}
 		}
 	}
-	if m := s.view().meta(); m.Stats.Kept != 0 || m.Doomed != 0 || len(s.view().Removed("", 1)) != 0 {
+	if m := s.view().readMeta(); m.Stats.RetainedBytes != 0 || m.PurgeQueueLen != 0 || len(s.view().ListTrash("", 1)) != 0 {
 		s.t.Errorf("left over: %+v", m)
 	}
 }
 
-func TestDigestsChangeUpToTheRootAndNowhereElse(t *testing.T) {
+func TestDigest_ChangesOnlyForAncestors(t *testing.T) {
 	dirs := []string{"/", "/a", "/a/b", "/c"}
 	for i, tt := range []struct {
-		op   seen
+		op   opBuilder
 		want []string
 	}{
-		{put("/a/b/f", "1"), dirs[:3]}, {put("/a/new", ""), dirs[:2]}, {mkdir("/d"), dirs[:1]},
-		{remove("/a/b/f"), dirs[:3]}, {restore("/a/g"), dirs[:2]}, {move("/a/b/f", "/c/f"), dirs},
-		{props("/a/b/f", "x"), dirs[:3]}, {props("/a", "x"), dirs[:2]},
-		{lock("/a/b/f", "t", false), nil}, {ifAbsent(put("/a/b/f", "refused")), nil},
+		{buildPut("/a/b/f", "1"), dirs[:3]}, {buildPut("/a/new", ""), dirs[:2]}, {buildMkdir("/d"), dirs[:1]},
+		{buildRemove("/a/b/f"), dirs[:3]}, {buildRestore("/a/g"), dirs[:2]}, {buildMove("/a/b/f", "/c/f"), dirs},
+		{buildSetProps("/a/b/f", "x"), dirs[:3]}, {buildSetProps("/a", "x"), dirs[:2]},
+		{buildLock("/a/b/f", "t", false), nil}, {ifAbsent(buildPut("/a/b/f", "refused")), nil},
 	} {
-		before := newSpace(t)
-		before.script("a/ a/b/ c/ a/b/f=0 a/g=0 -a/g")
-		before.rise()
+		before := newTestSpace(t)
+		before.runScript("a/ a/b/ c/ a/b/f=0 a/g=0 -a/g")
+		before.upgrade()
 		s := before.fork()
-		s.do(bob, tt.op(s))
+		s.applyOp(bob, tt.op(s))
 		got := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return s.stat(dir).Digest == before.stat(dir).Digest })
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%d: %v changed, want %v", i, got, tt.want)
@@ -251,11 +251,11 @@ func TestDigestsChangeUpToTheRootAndNowhereElse(t *testing.T) {
 }
 
 // A box shows its own move; then the log puts an edit of that file in front of it.
-func TestTheSameWriteOnAnotherStateGivesAnotherDigest(t *testing.T) {
+func TestDigest_DependsOnPriorState(t *testing.T) {
 	for _, moved := range []string{"/a/b/f", "/a/b"} {
-		s := risen(t)
-		s.script("a/ a/b/ c/ a/b/f=0")
-		w, shown := s.write(bob, s.moveOp(moved, "/c/x")), s.fork()
+		s := newLevel2Space(t)
+		s.runScript("a/ a/b/ c/ a/b/f=0")
+		w, shown := s.newWrite(bob, s.moveOp(moved, "/c/x")), s.fork()
 		shown.apply(w)
 		s.put("/a/b/f", "1")
 		if s.apply(w); s.stat("/c").Digest == shown.stat("/c").Digest {

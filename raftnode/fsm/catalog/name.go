@@ -8,30 +8,30 @@ import (
 	"unicode/utf8"
 )
 
-// besideName returns the name under which a write's content stands beside another
+// conflictCopyName returns the name under which a write's content stands beside another
 // that has its name: "name (kept at Oak Street, 12 Nov).ext". try counts from 1.
-func besideName(name, where string, at int64, try int) string {
+func conflictCopyName(name, houseName string, at int64, attempt int) string {
 	stem, ext := splitExt(name)
-	if i := strings.LastIndex(stem, besideMark); i > 0 && strings.HasSuffix(stem, ")") {
+	if i := strings.LastIndex(stem, conflictCopyMarker); i > 0 && strings.HasSuffix(stem, ")") {
 		stem = stem[:i] // not one mark behind the other
 	}
-	mark := strings.Builder{}
-	mark.WriteString(besideMark)
-	if where = strings.Map(nameRune, where); where != "" {
-		mark.WriteString(" at " + where)
+	suffix := strings.Builder{}
+	suffix.WriteString(conflictCopyMarker)
+	if houseName = strings.Map(sanitizeNameRune, houseName); houseName != "" {
+		suffix.WriteString(" at " + houseName)
 	}
-	mark.WriteString(time.UnixMilli(at).UTC().Format(", 2 Jan"))
-	if try > 1 {
-		mark.WriteString(", " + strconv.Itoa(try))
+	suffix.WriteString(time.UnixMilli(at).UTC().Format(", 2 Jan"))
+	if attempt > 1 {
+		suffix.WriteString(", " + strconv.Itoa(attempt))
 	}
-	mark.WriteString(")")
-	return cutName(stem, MaxName-mark.Len()-len(ext)) + mark.String() + ext
+	suffix.WriteString(")")
+	return truncateName(stem, MaxNameLen-suffix.Len()-len(ext)) + suffix.String() + ext
 }
 
-const besideMark = " (kept"
+const conflictCopyMarker = " (kept"
 
-// nameRune drops what a name may not have.
-func nameRune(r rune) rune {
+// sanitizeNameRune drops what a name may not have.
+func sanitizeNameRune(r rune) rune {
 	switch {
 	case r == '/':
 		return '-'
@@ -50,8 +50,8 @@ func splitExt(name string) (stem, ext string) {
 	return name[:i], name[i:]
 }
 
-// cutName shortens s to at most n bytes between two characters.
-func cutName(s string, n int) string {
+// truncateName shortens s to at most n bytes between two characters.
+func truncateName(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}

@@ -13,21 +13,21 @@ import (
 	"golang.org/x/text/cases"
 )
 
-func TestFold(t *testing.T) {
+func TestFoldLevel1_IgnoresCase(t *testing.T) {
 	for a, b := range map[string]string{"README": "readme", "ÄÖ": "äö", "Σας": "σασ", "K": "k", "ǅ": "ǆ", "plain": "plain", "1 (2)": "1 (2)"} {
-		if oldFold(a) != oldFold(b) {
-			t.Errorf("%q folds to %q, %q to %q", a, oldFold(a), b, oldFold(b))
+		if foldNameLevel1(a) != foldNameLevel1(b) {
+			t.Errorf("%q folds to %q, %q to %q", a, foldNameLevel1(a), b, foldNameLevel1(b))
 		}
 	}
-	if oldFold("a") == oldFold("ä") || oldFold("ß") == oldFold("ss") {
+	if foldNameLevel1("a") == foldNameLevel1("ä") || foldNameLevel1("ß") == foldNameLevel1("ss") {
 		t.Error("different letters fold to one")
 	}
 }
 
-// TestFoldTableIsFixed: names are keys by their folded form, so a Go release that
+// TestFoldLevel1_TableIsUnchanged: names are keys by their folded form, so a Go release that
 // folds other characters would make boxes disagree. If this fails after an update,
 // the catalog needs its own table of the old version and a new format level.
-func TestFoldTableIsFixed(t *testing.T) {
+func TestFoldLevel1_TableIsUnchanged(t *testing.T) {
 	h := sha256.New()
 	for r := range rune(utf8.MaxRune + 1) {
 		if f := foldRune(r); f != r {
@@ -41,13 +41,13 @@ func TestFoldTableIsFixed(t *testing.T) {
 }
 
 // The same for level 2, whose names are one where Unicode's full case folding makes them one.
-func TestFoldOfLevel2IsFixed(t *testing.T) {
+func TestFoldLevel2_TableIsUnchanged(t *testing.T) {
 	h, full := sha256.New(), cases.Fold()
 	for r := range rune(0x20000) { // no letter above has a case
 		name := string(r)
-		got := fold(name)
-		if got != fold(got) || got != fold(full.String(name)) {
-			t.Errorf("%U folds to %q, and that to %q; by Unicode to %q", r, got, fold(got), full.String(name))
+		got := foldName(name)
+		if got != foldName(got) || got != foldName(full.String(name)) {
+			t.Errorf("%U folds to %q, and that to %q; by Unicode to %q", r, got, foldName(got), full.String(name))
 		}
 		h.Write([]byte(got))
 	}
@@ -57,17 +57,17 @@ func TestFoldOfLevel2IsFixed(t *testing.T) {
 	}
 }
 
-// TestBefore: a list that begins behind Before has at its top what is in the way of a name.
-func TestBefore(t *testing.T) {
+// TestListCursorBefore_DirectlyPrecedesName: a list that begins behind Before has at its top what is in the way of a name.
+func TestListCursorBefore_DirectlyPrecedesName(t *testing.T) {
 	check := func(name string) {
 		t.Helper()
-		from := oldFold(Before(name))
-		if key := oldFold(name); from >= key {
+		from := foldNameLevel1(ListCursorBefore(name))
+		if key := foldNameLevel1(name); from >= key {
 			t.Fatalf("%q: begins at %q, behind it", name, from)
 		}
 		// A name that is less by its last letter stands before the beginning.
 		for _, other := range []string{"a", "A", "readme", "Readmd", "i", "ı", "z"} {
-			if key, other := oldFold(name), oldFold(other); other > from && other < key {
+			if key, other := foldNameLevel1(name), foldNameLevel1(other); other > from && other < key {
 				t.Errorf("%q: %q is between", name, other)
 			}
 		}
@@ -81,13 +81,13 @@ func TestBefore(t *testing.T) {
 		check(name)
 	}
 	for a, b := range map[string]string{"README": "readme", "ılık": "ILIK", "É": "é"} {
-		if !SameOldName(a, b) {
+		if !SameNameAtLevel1(a, b) {
 			t.Errorf("%q and %q can stand together", a, b)
 		}
 	}
 }
 
-func TestBesideName(t *testing.T) {
+func TestConflictCopyName_Format(t *testing.T) {
 	for _, tt := range []struct {
 		name, where string
 		try         int
@@ -102,7 +102,7 @@ func TestBesideName(t *testing.T) {
 		{"x (kept at B, 1 Jan, 3).txt", "A", 1, "x (kept at A, 12 Nov).txt"},
 		{strings.Repeat("ä", 120) + ".jpeg", "A", 1, strings.Repeat("ä", 115) + " (kept at A, 12 Nov).jpeg"},
 	} {
-		got := besideName(tt.name, tt.where, start, tt.try)
+		got := conflictCopyName(tt.name, tt.where, testStartTime, tt.try)
 		if got != tt.want {
 			t.Errorf("%q at %q: got %q, want %q", tt.name, tt.where, got, tt.want)
 		}
@@ -113,13 +113,13 @@ func TestBesideName(t *testing.T) {
 }
 
 func FuzzBesideName(f *testing.F) {
-	f.Add("name.ext", "Oak Street", int64(start), 1)
+	f.Add("name.ext", "Oak Street", int64(testStartTime), 1)
 	f.Add(strings.Repeat("ß", 127), strings.Repeat("x", 64), int64(0), 1000)
 	f.Fuzz(func(t *testing.T, name, where string, at int64, try int) {
-		if CheckName(name) != nil || len(where) > maxWhere || at < 0 || at > 1<<50 || try < 1 || try > maxBeside {
+		if CheckName(name) != nil || len(where) > maxHouseNameLen || at < 0 || at > 1<<50 || try < 1 || try > maxConflictNameAttempts {
 			return
 		}
-		if err := CheckName(besideName(name, where, at, try)); err != nil {
+		if err := CheckName(conflictCopyName(name, where, at, try)); err != nil {
 			t.Error(err)
 		}
 	})

@@ -5,51 +5,51 @@ import (
 	"encoding/hex"
 )
 
-// maxBeside is how many numbered names are tried.
-const maxBeside = 1000
+// maxConflictNameAttempts is how many numbered names are tried.
+const maxConflictNameAttempts = 1000
 
-// spot is a directory that is there, or can be made again: a directory that was
+// targetDir is a directory that is there, or can be made again: a directory that was
 // removed while somebody put something into it is made anew, without what was
 // removed with it.
-type spot struct {
-	dir     NodeID
-	missing []string // to make below dir, one in the other
-	depth   int      // names in its path
-	moved   bool     // a file has the name of a directory: dir is as near as can be
+type targetDir struct {
+	dir        NodeID
+	missing    []string // to make below dir, one in the other
+	depth      int      // names in its path
+	isFallback bool     // a file has the name of a directory: dir is as near as can be
 }
 
-// spotOf finds the place of directory d; NotFound or NotDirectory.
-func (t *txn) spotOf(d NodeID) (spot, Status) {
-	n, at, ok := t.resolve(d)
+// resolveTargetDir finds the place of directory d; NotFound or NotDirectory.
+func (t *txn) resolveTargetDir(d NodeID) (targetDir, Status) {
+	n, at, ok := t.resolveAlias(d)
 	if !ok {
-		return spot{}, NotFound
+		return targetDir{}, NotFound
 	}
 	if !at.IsDir {
-		return spot{}, NotDirectory
+		return targetDir{}, NotDirectory
 	}
 	var names []string // from d upwards
-	gone := -1         // the highest of them that was removed
+	topRemoved := -1   // the highest of them that was removed
 	top := n           // where that one was
 	for i := 0; n != Root; i++ {
 		names = append(names, at.Name)
-		if at.Removed != 0 {
-			gone, top = i, at.Dir
+		if at.RemovedAt != 0 {
+			topRemoved, top = i, at.Dir
 		}
 		n = at.Dir
-		if at, ok = t.node(n); !ok {
-			return spot{}, NotFound
+		if at, ok = t.locationOf(n); !ok {
+			return targetDir{}, NotFound
 		}
 	}
-	s := spot{dir: top, depth: len(names)}
-	for i := gone; i >= 0; i-- {
-		e, taken := t.entryAt(s.dir, names[i])
+	s := targetDir{dir: top, depth: len(names)}
+	for i := topRemoved; i >= 0; i-- {
+		e, taken := t.entryByName(s.dir, names[i])
 		switch {
 		case !taken:
 			for ; i >= 0; i-- {
 				s.missing = append(s.missing, names[i])
 			}
 		case !e.IsDir:
-			s.moved, s.depth = true, len(names)-i-1
+			s.isFallback, s.depth = true, len(names)-i-1
 			return s, 0
 		default:
 			s.dir = e.Node
@@ -58,113 +58,113 @@ func (t *txn) spotOf(d NodeID) (spot, Status) {
 	return s, 0
 }
 
-// make makes what is missing and returns the directory.
-func (t *txn) make(s spot) NodeID {
+// createMissingDirs makes what is missing and returns the directory.
+func (t *txn) createMissingDirs(s targetDir) NodeID {
 	dir := s.dir
 	for i, name := range s.missing {
-		made := NodeOf(t.w.ID)
+		made := NodeIDFor(t.w.ID)
 		sum := sha256.Sum256(append(made[:], byte(i)))
-		e := t.born(NodeID(sum[:16]), dir, name)
-		e.IsDir, e.ModTime = true, t.when
-		t.attach(e)
+		e := t.newEntry(NodeID(sum[:16]), dir, name)
+		e.IsDir, e.ModTime = true, t.writeDate
+		t.linkEntry(e)
 		t.meta.Stats.Dirs++
 		dir = e.Node
 	}
 	return dir
 }
 
-// free returns a name for something that is to be called name in dir: that name,
+// findFreeName returns a name for something that is to be called name in dir: that name,
 // or one beside it. If same accepts what has such a name already, that is returned.
-func (t *txn) free(dir NodeID, name string, same func(Entry) bool) (string, *Entry) {
-	try := name
+func (t *txn) findFreeName(dir NodeID, name string, same func(Entry) bool) (string, *Entry) {
+	candidate := name
 	for i := 1; ; i++ {
-		e, taken := t.entryAt(dir, try)
+		e, taken := t.entryByName(dir, candidate)
 		if !taken {
-			return try, nil
+			return candidate, nil
 		}
-		if same != nil && e.Name == try && same(e) {
-			return try, &e
+		if same != nil && e.Name == candidate && same(e) {
+			return candidate, &e
 		}
-		if i > maxBeside {
-			sum := NodeOf(t.w.ID)
-			return cutName(name, MaxName-33) + " " + hex.EncodeToString(sum[:]), nil
+		if i > maxConflictNameAttempts {
+			sum := NodeIDFor(t.w.ID)
+			return truncateName(name, MaxNameLen-33) + " " + hex.EncodeToString(sum[:]), nil
 		}
-		try = besideName(name, t.w.Where, t.when, i)
+		candidate = conflictCopyName(name, t.w.HouseName, t.writeDate, i)
 	}
 }
 
-// attach writes an entry at its place, which is free or its own.
-func (t *txn) attach(e Entry) {
-	t.tx.Put(nodeKey(e.Node), encode(node{Dir: e.Dir, Name: e.Name, IsDir: e.IsDir}))
-	t.rewrite(e)
+// linkEntry writes an entry at its place, which is free or its own.
+func (t *txn) linkEntry(e Entry) {
+	t.tx.Put(locationKey(e.Node), encode(nodeLocation{Dir: e.Dir, Name: e.Name, IsDir: e.IsDir}))
+	t.updateEntry(e)
 }
 
-// rewrite writes an entry that stays where it is.
-func (t *txn) rewrite(e Entry) {
+// updateEntry writes an entry that stays where it is.
+func (t *txn) updateEntry(e Entry) {
 	b := encode(e)
-	t.tx.Put(t.keyOf(e.Dir, e.Name), b)
-	t.touch(e.Dir, b)
+	t.tx.Put(t.nameKeyFor(e.Dir, e.Name), b)
+	t.markDirty(e.Dir, b)
 	if e.IsDir {
-		below := t.digest(e.Node)
-		t.touch(e.Dir, below[:])
+		below := t.dirDigest(e.Node)
+		t.markDirty(e.Dir, below[:])
 	}
 }
 
-// detach takes a name out of a directory.
-func (t *txn) detach(dir NodeID, name string) {
-	key := t.keyOf(dir, name)
+// unlinkEntry takes a name out of a directory.
+func (t *txn) unlinkEntry(dir NodeID, name string) {
+	key := t.nameKeyFor(dir, name)
 	t.tx.Delete(key)
-	t.touch(dir, key)
+	t.markDirty(dir, key)
 }
 
-// takeAway removes an entry, and with it what is in it. It stays restorable.
-func (t *txn) takeAway(e Entry) {
-	t.detach(e.Dir, e.Name)
-	t.count(e, -1)
-	t.meta.Stats.Kept += e.Size
+// moveToTrash removes an entry, and with it what is in it. It stays restorable.
+func (t *txn) moveToTrash(e Entry) {
+	t.unlinkEntry(e.Dir, e.Name)
+	t.adjustStats(e, -1)
+	t.meta.Stats.RetainedBytes += e.Size
 	t.dropLock(e.Node)
-	t.putRemoved(Removed{Entry: e})
+	t.putTrashEntry(TrashEntry{Entry: e})
 }
 
-func (t *txn) putRemoved(r Removed) {
-	r.Time, r.By = t.meta.Time, t.w.Author
-	if !t.old() {
-		r.Date = t.when
+func (t *txn) putTrashEntry(r TrashEntry) {
+	r.Time, r.RemovedBy = t.meta.Time, t.w.Author
+	if !t.isLevel1() {
+		r.Date = t.writeDate
 	}
 	e := r.Entry
-	t.tx.Put(nodeKey(e.Node), encode(node{Dir: e.Dir, Name: e.Name, IsDir: e.IsDir, Removed: r.Time}))
-	key := removedKey(r.Time, e.Node)
+	t.tx.Put(locationKey(e.Node), encode(nodeLocation{Dir: e.Dir, Name: e.Name, IsDir: e.IsDir, RemovedAt: r.Time}))
+	key := trashKey(r.Time, e.Node)
 	t.tx.Put(key, encode(r))
-	t.expire(r.Time+Keep, key)
+	t.scheduleExpiry(r.Time+RetentionPeriod, key)
 }
 
-// bringBack puts a node that was removed, or is inside a removed directory, under
+// restoreFromTrash puts a node that was removed, or is inside a removed directory, under
 // name in a place. It returns the entry and whether it has that name there.
-func (t *txn) bringBack(e Entry, at node, s spot, name string) (Entry, bool) {
-	if at.Removed != 0 {
-		t.tx.Delete(removedKey(at.Removed, e.Node))
-		t.count(e, +1)
-		t.meta.Stats.Kept -= e.Size
+func (t *txn) restoreFromTrash(e Entry, at nodeLocation, s targetDir, name string) (Entry, bool) {
+	if at.RemovedAt != 0 {
+		t.tx.Delete(trashKey(at.RemovedAt, e.Node))
+		t.adjustStats(e, +1)
+		t.meta.Stats.RetainedBytes -= e.Size
 	} else {
-		t.detach(at.Dir, at.Name)
+		t.unlinkEntry(at.Dir, at.Name)
 	}
-	e.Dir = t.make(s)
-	e.Name, _ = t.free(e.Dir, name, nil)
-	e.Placed = t.w.ID
-	t.attach(e)
-	return e, e.Name == name && !s.moved
+	e.Dir = t.createMissingDirs(s)
+	e.Name, _ = t.findFreeName(e.Dir, name, nil)
+	e.LocationVersion = t.w.ID
+	t.linkEntry(e)
+	return e, e.Name == name && !s.isFallback
 }
 
-// oldPlace returns where a node that is gone would come back.
-func (t *txn) oldPlace(at node) spot {
-	s, status := t.spotOf(at.Dir)
+// originalDir returns where a node that is gone would come back.
+func (t *txn) originalDir(at nodeLocation) targetDir {
+	s, status := t.resolveTargetDir(at.Dir)
 	if status != 0 {
-		return spot{dir: Root, moved: true}
+		return targetDir{dir: Root, isFallback: true}
 	}
 	return s
 }
 
-func (t *txn) count(e Entry, by int64) {
+func (t *txn) adjustStats(e Entry, by int64) {
 	if e.IsDir {
 		t.meta.Stats.Dirs += by
 		return
@@ -173,10 +173,10 @@ func (t *txn) count(e Entry, by int64) {
 	t.meta.Stats.Bytes += by * e.Size
 }
 
-// inside reports whether n is top or below it.
-func (t *txn) inside(n, top NodeID) bool {
+// isInSubtree reports whether n is top or below it.
+func (t *txn) isInSubtree(n, top NodeID) bool {
 	for n != top {
-		at, ok := t.node(n)
+		at, ok := t.locationOf(n)
 		if !ok || n == Root {
 			return false
 		}
@@ -185,61 +185,61 @@ func (t *txn) inside(n, top NodeID) bool {
 	return true
 }
 
-// landing says where the content of a write is, if not in a version of its own of
+// writeRedirect says where the content of a write is, if not in a version of its own of
 // the node that the write named or made.
-type landing struct {
+type writeRedirect struct {
 	Node    NodeID  `cbor:"1,keyasint"`
 	Version WriteID `cbor:"2,keyasint"`
 }
 
-// land remembers where this write's content is, for later writes that build on it.
-func (t *txn) land(e Entry) { t.landAs(t.w.ID, e) }
+// recordRedirect remembers where this write's content is, for later writes that build on it.
+func (t *txn) recordRedirect(e Entry) { t.recordRedirectFor(t.w.ID, e) }
 
-func (t *txn) landAs(id WriteID, e Entry) {
-	key := writeKey(tableLanded, id)
-	t.tx.Put(key, encode(landing{e.Node, e.Version}))
-	t.expire(t.meta.Time+Keep, key)
+func (t *txn) recordRedirectFor(id WriteID, e Entry) {
+	key := writeKey(tableRedirects, id)
+	t.tx.Put(key, encode(writeRedirect{e.Node, e.Version}))
+	t.scheduleExpiry(t.meta.Time+RetentionPeriod, key)
 }
 
-// useInstead remembers that the node which this write would have made is e.
-func (t *txn) useInstead(e Entry) {
-	if NodeOf(t.w.ID) != e.Node {
-		t.alias(e.Node)
-		t.land(e)
+// reuseExisting remembers that the node which this write would have made is e.
+func (t *txn) reuseExisting(e Entry) {
+	if NodeIDFor(t.w.ID) != e.Node {
+		t.addAlias(e.Node)
+		t.recordRedirect(e)
 	}
 }
 
-// alias has whoever means the node that this write would have made find n.
-func (t *txn) alias(n NodeID) {
-	key := aliasKey(NodeOf(t.w.ID))
+// addAlias has whoever means the node that this write would have made find n.
+func (t *txn) addAlias(n NodeID) {
+	key := aliasKey(NodeIDFor(t.w.ID))
 	t.tx.Put(key, n[:])
-	t.expire(t.meta.Time+Keep, key)
+	t.scheduleExpiry(t.meta.Time+RetentionPeriod, key)
 }
 
-// meant returns the node that the op means: Node, or what has the name when there
+// targetNode returns the node that the op means: Node, or what has the name when there
 // is none; and if Node has another version than the author saw, the node where
 // that version landed. There t.base is what the version now is.
-func (t *txn) meant() (e Entry, at node, ok bool) {
+func (t *txn) targetNode() (e Entry, at nodeLocation, ok bool) {
 	n := t.op.Node
 	if n == Root && t.op.Name != "" {
-		if e, ok = t.entryAt(t.op.Dir, t.op.Name); !ok || e.Name != t.op.Name {
-			return Entry{}, node{}, false
+		if e, ok = t.entryByName(t.op.Dir, t.op.Name); !ok || e.Name != t.op.Name {
+			return Entry{}, nodeLocation{}, false
 		}
 		n = e.Node
 	}
-	n, at, ok = t.resolve(n)
+	n, at, ok = t.resolveAlias(n)
 	if ok {
-		e, ok = t.entryOf(n, at)
+		e, ok = t.entryByNode(n, at)
 	}
-	if ok && e.Version == t.op.Base || t.op.Base.IsZero() || t.op.Kind == Move {
+	if ok && e.Version == t.op.BaseWrite || t.op.BaseWrite.IsZero() || t.op.Kind == Move {
 		return e, at, ok
 	}
-	landed := landing{NodeOf(t.op.Base), t.op.Base}
-	t.get(writeKey(tableLanded, t.op.Base), &landed)
-	if there, known := t.node(landed.Node); known && !there.IsDir {
-		if other, found := t.entryOf(landed.Node, there); found {
-			t.base = landed.Version
-			return other, there, true
+	redirect := writeRedirect{NodeIDFor(t.op.BaseWrite), t.op.BaseWrite}
+	t.get(writeKey(tableRedirects, t.op.BaseWrite), &redirect)
+	if loc, known := t.locationOf(redirect.Node); known && !loc.IsDir {
+		if other, found := t.entryByNode(redirect.Node, loc); found {
+			t.baseWrite = redirect.Version
+			return other, loc, true
 		}
 	}
 	return e, at, ok

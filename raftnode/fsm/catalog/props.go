@@ -5,50 +5,50 @@ import "maps"
 // setProps changes the dead properties of a node. They are not content: of two
 // that come together the later stays.
 func (t *txn) setProps() Outcome {
-	e, at, ok := t.meant()
+	e, at, ok := t.targetNode()
 	switch {
-	case !ok || !t.lives(e.Node, at):
-		return t.refuse(NotFound)
-	case !t.matches(e):
-		return t.refuse(Precondition)
-	case t.locked(e.Node):
-		return t.refuse(Locked)
+	case !ok || !t.isLive(e.Node, at):
+		return t.reject(NotFound)
+	case !t.meetsCondition(e):
+		return t.reject(PreconditionFailed)
+	case t.isLockedByOther(e.Node):
+		return t.reject(Locked)
 	}
-	if e.Props, ok = t.props(e.Props); !ok {
-		return t.refuse(TooMany)
+	if e.Props, ok = t.applyPropChanges(e.Props); !ok {
+		return t.reject(LimitExceeded)
 	}
-	t.rewrite(e)
+	t.updateEntry(e)
 	if e.IsDir {
-		t.touch(e.Node, nil)
+		t.markDirty(e.Node, nil)
 	}
-	return t.at(Done, e)
+	return t.outcomeFor(Done, e)
 }
 
-// props returns the properties that the op makes of old ones; those, and false, when they would be too many.
-func (t *txn) props(old map[string][]byte) (map[string][]byte, bool) {
-	if len(t.op.Only) == 0 {
+// applyPropChanges returns the properties that the op makes of old ones; those, and false, when they would be too many.
+func (t *txn) applyPropChanges(old map[string][]byte) (map[string][]byte, bool) {
+	if len(t.op.ChangedProps) == 0 {
 		return t.op.Props, true
 	}
 	all := map[string][]byte{}
 	maps.Copy(all, old)
-	for _, name := range t.op.Only {
+	for _, name := range t.op.ChangedProps {
 		if value, set := t.op.Props[name]; set {
 			all[name] = value
 		} else {
 			delete(all, name)
 		}
 	}
-	if !PropsFit(all) {
+	if !PropsWithinLimits(all) {
 		return old, false
 	}
 	return all, true
 }
 
-// PropsFit reports whether one node can have the properties.
-func PropsFit(props map[string][]byte) bool {
+// PropsWithinLimits reports whether one node can have the properties.
+func PropsWithinLimits(props map[string][]byte) bool {
 	size := 0
 	for name, value := range props {
 		size += len(name) + len(value)
 	}
-	return size <= MaxProps && len(props) <= maxPropNames
+	return size <= MaxPropsSize && len(props) <= maxPropCount
 }

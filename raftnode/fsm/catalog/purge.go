@@ -5,89 +5,89 @@ import (
 	"slices"
 )
 
-// purgeSteps bounds how many records one write purges: nobody should wait long for
+// purgeBatchSize bounds how many records one write purges: nobody should wait long for
 // a write because somebody removed a large directory a month ago.
-const purgeSteps = 32
+const purgeBatchSize = 32
 
-// tidyRounds is for how many writes a Tidy or a Purge purges.
-const tidyRounds = 32
+// purgeStepsPerCleanup is for how many writes a Tidy or a Purge purges.
+const purgeStepsPerCleanup = 32
 
-// Untidy reports whether a Tidy has something to do at once.
-func (v View) Untidy() bool {
-	m := v.meta()
-	return m.Convert != nil || m.Doomed > 0 || m.Next != 0 && m.Next <= m.Time
+// NeedsCleanup reports whether a Tidy has something to do at once.
+func (v View) NeedsCleanup() bool {
+	m := v.readMeta()
+	return m.ConvertCursor != nil || m.PurgeQueueLen > 0 || m.NextExpiry != 0 && m.NextExpiry <= m.Time
 }
 
-// Due returns the catalog's time at which the next Tidy should come; false when nothing waits
+// NextCleanupTime returns the catalog's time at which the next Tidy should come; false when nothing waits
 // for its end. One comes every day then, so that no start of a box loses time.
-func (v View) Due() (int64, bool) {
-	m := v.meta()
-	if v.Untidy() {
+func (v View) NextCleanupTime() (int64, bool) {
+	m := v.readMeta()
+	if v.NeedsCleanup() {
 		return m.Time, true
 	}
-	return m.Time + maxAhead, m.Next != 0
+	return m.Time + maxClockJump, m.NextExpiry != 0
 }
 
-// tidy takes a large step of what is left to do.
-func (t *txn) tidy() Outcome {
-	t.convertNames(convertByTidy)
-	return t.purgeMarked()
+// cleanup takes a large step of what is left to do.
+func (t *txn) cleanup() Outcome {
+	t.convertNames(cleanupConvertBatch)
+	return t.applyPurge()
 }
 
-// purgeMarked ends rows of the removed, or files inside them, before their time. What is not there
+// applyPurge ends rows of the removed, or files inside them, before their time. What is not there
 // as the author saw it is passed over.
-func (t *txn) purgeMarked() Outcome {
-	t.endMarked(t.op.Purge)
-	for range tidyRounds {
-		t.purge()
+func (t *txn) applyPurge() Outcome {
+	t.purgeByRefs(t.op.PurgeRefs)
+	for range purgeStepsPerCleanup {
+		t.purgeStep()
 	}
 	return Outcome{Status: Done}
 }
 
-// purge drops what has been kept long enough, a few records at a time.
-func (t *txn) purge() {
-	if t.meta.Next != 0 && t.meta.Next <= t.meta.Time {
+// purgeStep drops what has been kept long enough, a few records at a time.
+func (t *txn) purgeStep() {
+	if t.meta.NextExpiry != 0 && t.meta.NextExpiry <= t.meta.Time {
 		t.purgeExpired()
 	}
-	if t.meta.Doomed > 0 {
-		t.purgeDoomed()
+	if t.meta.PurgeQueueLen > 0 {
+		t.purgeQueued()
 	}
 }
 
 func (t *txn) purgeExpired() {
-	t.meta.Next = 0
+	t.meta.NextExpiry = 0
 	var due [][]byte
 	for k := range t.tx.Scan([]byte{tableExpiry}, nil) {
 		at := int64(binary.BigEndian.Uint64(k[1:]))
-		if at > t.meta.Time || len(due) == purgeSteps {
-			t.meta.Next = at
+		if at > t.meta.Time || len(due) == purgeBatchSize {
+			t.meta.NextExpiry = at
 			break
 		}
 		due = append(due, slices.Clone(k))
 	}
 	for _, k := range due {
 		t.tx.Delete(k)
-		t.drop(k[9:])
+		t.dropRow(k[9:])
 	}
 }
 
-// drop ends the record at key, whose time is over.
-func (t *txn) drop(key []byte) {
+// dropRow ends the record at key, whose time is over.
+func (t *txn) dropRow(key []byte) {
 	switch key[0] {
 	case tableVersions:
 		var v Version
 		if t.get(key, &v) {
-			t.meta.Stats.Kept -= v.Content.Size
+			t.meta.Stats.RetainedBytes -= v.Content.Size
 			t.tx.Delete(key)
 		}
-	case tableRemoved:
-		var r Removed
+	case tableTrash:
+		var r TrashEntry
 		if t.get(key, &r) {
 			t.tx.Delete(key)
-			t.dropRemoved(r.Entry)
+			t.purgeNode(r.Entry)
 		}
 	case tableLocks:
-		if l, inForce := t.lockOn(NodeID(key[1:])); !inForce && l.Token != "" {
+		if l, active := t.lockOn(NodeID(key[1:])); !active && l.Token != "" {
 			t.dropLock(l.Node) // not one that was refreshed since
 		}
 	default:
@@ -95,50 +95,50 @@ func (t *txn) drop(key []byte) {
 	}
 }
 
-// dropRemoved ends a removed node for good. A directory is emptied first, step by step.
-func (t *txn) dropRemoved(e Entry) {
+// purgeNode ends a removed node for good. A directory is emptied first, step by step.
+func (t *txn) purgeNode(e Entry) {
 	if e.IsDir {
-		t.doom(e.Node)
+		t.queueForPurge(e.Node)
 		return
 	}
-	t.meta.Stats.Kept -= e.Size
-	t.dropFile(e)
+	t.meta.Stats.RetainedBytes -= e.Size
+	t.purgeFile(e)
 }
 
-// dropFile ends a file's records, but for its name. At level 1 its older versions wait for their own dates.
-func (t *txn) dropFile(e Entry) {
+// purgeFile ends a file's records, but for its name. At level 1 its older versions wait for their own dates.
+func (t *txn) purgeFile(e Entry) {
 	t.tx.Delete(contentKey(e.Node))
-	t.tx.Delete(nodeKey(e.Node))
+	t.tx.Delete(locationKey(e.Node))
 	t.dropLock(e.Node)
-	if !t.old() && e.Older > 0 {
-		t.doom(e.Node)
+	if !t.isLevel1() && e.OldVersionCount > 0 {
+		t.queueForPurge(e.Node)
 	}
 }
 
-// doom has later steps end what hangs on a node.
-func (t *txn) doom(n NodeID) {
-	if t.tx.Get(doomedKey(n)) == nil {
-		t.tx.Put(doomedKey(n), nil)
-		t.meta.Doomed++
+// queueForPurge has later steps end what hangs on a node.
+func (t *txn) queueForPurge(n NodeID) {
+	if t.tx.Get(purgeQueueKey(n)) == nil {
+		t.tx.Put(purgeQueueKey(n), nil)
+		t.meta.PurgeQueueLen++
 	}
 }
 
-// purgeDoomed takes a step with a node that ends.
-func (t *txn) purgeDoomed() {
+// purgeQueued takes a step with a node that ends.
+func (t *txn) purgeQueued() {
 	var n NodeID
-	for k := range t.tx.Scan([]byte{tableDoomed}, nil) {
+	for k := range t.tx.Scan([]byte{tablePurgeQueue}, nil) {
 		n = NodeID(k[1:])
 		break
 	}
-	if t.purgeVersions(n)+t.purgeInside(n) == purgeSteps {
+	if t.purgeVersions(n)+t.purgeChildren(n) == purgeBatchSize {
 		return
 	}
-	t.tx.Delete(doomedKey(n))
-	t.meta.Doomed--
-	if at, _ := t.node(n); at.IsDir {
-		t.tx.Delete(nodeKey(n))
+	t.tx.Delete(purgeQueueKey(n))
+	t.meta.PurgeQueueLen--
+	if at, _ := t.locationOf(n); at.IsDir {
+		t.tx.Delete(locationKey(n))
 		t.tx.Delete(digestKey(n))
-		if !t.old() {
+		if !t.isLevel1() {
 			t.tx.Delete(arrivalsKey(n))
 		}
 		t.dropLock(n)
@@ -148,34 +148,34 @@ func (t *txn) purgeDoomed() {
 // purgeVersions ends some older versions of a file, and returns how many.
 func (t *txn) purgeVersions(file NodeID) int {
 	var keys [][]byte
-	for k := range t.tx.Scan(versionsKey(file), nil) {
-		if keys = append(keys, slices.Clone(k)); len(keys) == purgeSteps {
+	for k := range t.tx.Scan(versionsPrefix(file), nil) {
+		if keys = append(keys, slices.Clone(k)); len(keys) == purgeBatchSize {
 			break
 		}
 	}
 	for _, k := range keys {
-		t.drop(k)
+		t.dropRow(k)
 	}
 	return len(keys)
 }
 
-// purgeInside takes some entries out of a directory, and returns how many.
-func (t *txn) purgeInside(dir NodeID) int {
-	var inside []Entry
-	for e := range t.entries(dir) {
-		if inside = append(inside, e); len(inside) == purgeSteps {
+// purgeChildren takes some entries out of a directory, and returns how many.
+func (t *txn) purgeChildren(dir NodeID) int {
+	var children []Entry
+	for e := range t.dirEntries(dir) {
+		if children = append(children, e); len(children) == purgeBatchSize {
 			break
 		}
 	}
-	for _, e := range inside {
-		t.tx.Delete(t.keyOf(dir, e.Name))
-		t.count(e, -1)
+	for _, e := range children {
+		t.tx.Delete(t.nameKeyFor(dir, e.Name))
+		t.adjustStats(e, -1)
 		if !e.IsDir {
-			t.dropFile(e)
+			t.purgeFile(e)
 			continue
 		}
-		t.tx.Put(nodeKey(e.Node), encode(node{Dir: dir, Name: e.Name, IsDir: true, Removed: t.meta.Time}))
-		t.dropRemoved(e)
+		t.tx.Put(locationKey(e.Node), encode(nodeLocation{Dir: dir, Name: e.Name, IsDir: true, RemovedAt: t.meta.Time}))
+		t.purgeNode(e)
 	}
-	return len(inside)
+	return len(children)
 }

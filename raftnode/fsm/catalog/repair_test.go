@@ -10,29 +10,29 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-var repairer = WriteID{Box: "box-r", Inc: 7}
+var repairWriteID = WriteID{Box: "box-r", Incarnation: 7}
 
-func TestRepairTellsWhatTheOtherRecordsKnow(t *testing.T) {
+func TestRepair_RebuildsFromRemainingRows(t *testing.T) {
 	name := func(e Entry) []byte { return nameKey(e.Dir, e.Name) }
 	for what, tc := range map[string]func(d, f, g Entry) (lose [][]byte, path, bytes string, lost []string){
 		"a name": func(d, f, g Entry) ([][]byte, string, string, []string) {
 			return [][]byte{name(f), name(d), metaKey()}, "d/f", "one", nil
 		},
 		"a node": func(d, f, g Entry) ([][]byte, string, string, []string) {
-			return [][]byte{nodeKey(f.Node), nodeKey(d.Node)}, "d/f", "one", nil
+			return [][]byte{locationKey(f.Node), locationKey(d.Node)}, "d/f", "one", nil
 		},
 		"both": func(d, f, g Entry) ([][]byte, string, string, []string) {
-			return [][]byte{name(f), nodeKey(f.Node)}, LostAndFound + "/" + f.Node.String()[:8], "one", nil
+			return [][]byte{name(f), locationKey(f.Node)}, LostAndFound + "/" + f.Node.String()[:8], "one", nil
 		},
 		"a directory": func(d, f, g Entry) ([][]byte, string, string, []string) {
-			return [][]byte{name(d), nodeKey(d.Node)}, LostAndFound + "/" + d.Node.String()[:8] + "/f", "one", nil
+			return [][]byte{name(d), locationKey(d.Node)}, LostAndFound + "/" + d.Node.String()[:8] + "/f", "one", nil
 		},
 		"contents": func(d, f, g Entry) ([][]byte, string, string, []string) {
 			return [][]byte{contentKey(f.Node), contentKey(g.Node)}, "g", "older", []string{"d/f", "g"}
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
-			s := risen(t)
+			s := newLevel2Space(t)
 			s.mkdir("d")
 			s.put("d/f", "one")
 			s.put("g", "older")
@@ -41,11 +41,11 @@ func TestRepairTellsWhatTheOtherRecordsKnow(t *testing.T) {
 			for _, key := range lose {
 				s.state.Delete(key)
 			}
-			if got := Repair(s.state, repairer, start); !slices.Equal(got, want) {
+			if got := Repair(s.state, repairWriteID, testStartTime); !slices.Equal(got, want) {
 				t.Errorf("lost %q, want %q", got, want)
 			}
 			checkInvariants(t, s.view())
-			if got := s.stat(path).Content; !got.Equal(*text(bytes)) || s.view().Level() != Level {
+			if got := s.stat(path).Content; !got.Equal(*inlineContent(bytes)) || s.view().Level() != Level {
 				t.Errorf("%s has %+v, at level %d", path, got, s.view().Level())
 			}
 		})
@@ -53,18 +53,18 @@ func TestRepairTellsWhatTheOtherRecordsKnow(t *testing.T) {
 }
 
 // Whatever records are missing or old, the tables agree afterwards, and stay so while people go on.
-func TestRepairOfAnyMixture(t *testing.T) {
+func TestRepair_HandlesMissingAndOutdatedRows(t *testing.T) {
 	for seed := range uint64(60) {
-		log, rnd := history(t, seed, 150, int64(seed%3)*day/2), rand.New(rand.NewPCG(seed, 3))
-		state := kv.NewLayer(kv.Empty{})
+		log, rnd := randomHistory(t, seed, 150, int64(seed%3)*day/2), rand.New(rand.NewPCG(seed, 3))
+		state := kv.NewLayer(kv.EmptyReader{})
 		play := func(from, to int) kv.Reader {
 			for i, w := range log[from:to] {
-				w.Now = w.Time
-				if _, err := Apply(state, uint64(from+i+1), w.For(1+seed%2), nil); err != nil {
+				w.LeaderTime = w.Time
+				if _, err := Apply(state, uint64(from+i+1), w.ForLevel(1+seed%2), nil); err != nil {
 					t.Fatal(err)
 				}
 			}
-			return state.Over(kv.Empty{})
+			return state.WithBase(kv.EmptyReader{})
 		}
 		old, now := play(0, 60), play(60, 110)
 		for k := range now.Scan(nil, nil) {
@@ -77,7 +77,7 @@ func TestRepairOfAnyMixture(t *testing.T) {
 				state.Put(k, v)
 			}
 		}
-		Repair(state, repairer, start)
+		Repair(state, repairWriteID, testStartTime)
 		checkInvariants(t, View{state})
 		checkInvariants(t, View{play(110, 150)})
 	}

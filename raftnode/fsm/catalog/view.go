@@ -28,47 +28,47 @@ func (v View) get(key []byte, to any) bool {
 	return true
 }
 
-// node returns where n is.
-func (v View) node(n NodeID) (at node, ok bool) {
+// locationOf returns where n is.
+func (v View) locationOf(n NodeID) (at nodeLocation, ok bool) {
 	if n == Root {
-		return node{IsDir: true}, true
+		return nodeLocation{IsDir: true}, true
 	}
-	ok = v.get(nodeKey(n), &at)
+	ok = v.get(locationKey(n), &at)
 	return at, ok
 }
 
-// resolve returns the node that is used instead of n, if n was never made.
-func (v View) resolve(n NodeID) (NodeID, node, bool) {
-	at, ok := v.node(n)
+// resolveAlias returns the node that is used instead of n, if n was never made.
+func (v View) resolveAlias(n NodeID) (NodeID, nodeLocation, bool) {
+	at, ok := v.locationOf(n)
 	if !ok {
 		if b := v.Reader.Get(aliasKey(n)); len(b) == len(n) {
 			n = NodeID(b)
-			at, ok = v.node(n)
+			at, ok = v.locationOf(n)
 		}
 	}
 	return n, at, ok
 }
 
-// entryAt returns what has the name, or one that looks alike, in a directory.
-func (v View) entryAt(dir NodeID, name string) (e Entry, ok bool) {
-	ok = v.get(v.keyOf(dir, name), &e)
+// entryByName returns what has the name, or one that looks alike, in a directory.
+func (v View) entryByName(dir NodeID, name string) (e Entry, ok bool) {
+	ok = v.get(v.nameKeyFor(dir, name), &e)
 	return e, ok
 }
 
-// entryOf returns the entry of a node that is at at, without content.
-func (v View) entryOf(n NodeID, at node) (Entry, bool) {
-	if at.Removed != 0 {
-		var r Removed
-		ok := v.get(removedKey(at.Removed, n), &r)
+// entryByNode returns the entry of a node that is at at, without content.
+func (v View) entryByNode(n NodeID, at nodeLocation) (Entry, bool) {
+	if at.RemovedAt != 0 {
+		var r TrashEntry
+		ok := v.get(trashKey(at.RemovedAt, n), &r)
 		return r.Entry, ok
 	}
-	if e, ok := v.entryAt(at.Dir, at.Name); ok {
+	if e, ok := v.entryByName(at.Dir, at.Name); ok {
 		return e, true
 	}
 	return Entry{IsDir: true}, n == Root
 }
 
-func (v View) content(e Entry) manifest.Content {
+func (v View) contentOf(e Entry) manifest.Content {
 	var c manifest.Content
 	if e.Size > 0 {
 		v.get(contentKey(e.Node), &c)
@@ -76,45 +76,45 @@ func (v View) content(e Entry) manifest.Content {
 	return c
 }
 
-// whole returns an entry with its content or its digest.
-func (v View) whole(e Entry) Entry {
-	e = v.listed(e)
-	e.Content = v.content(e)
+// withContent returns an entry with its content or its digest.
+func (v View) withContent(e Entry) Entry {
+	e = v.forListing(e)
+	e.Content = v.contentOf(e)
 	return e
 }
 
-// listed returns an entry as lists have it.
-func (v View) listed(e Entry) Entry {
+// forListing returns an entry as lists have it.
+func (v View) forListing(e Entry) Entry {
 	if e.IsDir {
-		e.Digest = v.digest(e.Node)
+		e.Digest = v.dirDigest(e.Node)
 	}
 	e.Content.Size = e.Size
 	return e
 }
 
-// Named returns, as a list has it, what is in the way of a name in a directory: it has that
+// LookupFolded returns, as a list has it, what is in the way of a name in a directory: it has that
 // name, or one that counts as the same.
-func (v View) Named(dir NodeID, name string) (Entry, bool) {
-	e, ok := v.entryAt(dir, name)
-	return v.listed(e), ok && name != ""
+func (v View) LookupFolded(dir NodeID, name string) (Entry, bool) {
+	e, ok := v.entryByName(dir, name)
+	return v.forListing(e), ok && name != ""
 }
 
 // Lookup returns what has exactly this name in a directory.
 func (v View) Lookup(dir NodeID, name string) (Entry, bool) {
-	e, ok := v.entryAt(dir, name)
+	e, ok := v.entryByName(dir, name)
 	if !ok || e.Name != name || name == "" {
 		return Entry{}, false
 	}
-	return v.whole(e), true
+	return v.withContent(e), true
 }
 
 // Stat returns what stands at a path of names joined by "/"; slashes at both ends
 // do not matter, and "" is the root. ErrNotFound, ErrNotDirectory or ErrBadName.
 func (v View) Stat(path string) (Entry, error) {
-	e, _ := v.entryOf(Root, node{IsDir: true})
+	e, _ := v.entryByNode(Root, nodeLocation{IsDir: true})
 	path = strings.Trim(path, "/")
 	if path == "" {
-		return v.whole(e), nil
+		return v.withContent(e), nil
 	}
 	for name := range strings.SplitSeq(path, "/") {
 		if err := CheckName(name); err != nil {
@@ -124,36 +124,36 @@ func (v View) Stat(path string) (Entry, error) {
 			return Entry{}, ErrNotDirectory
 		}
 		name = norm.NFC.String(name)
-		next, ok := v.entryAt(e.Node, name)
+		next, ok := v.entryByName(e.Node, name)
 		switch {
 		case !ok || next.Name != name:
 			return Entry{}, ErrNotFound
 		}
 		e = next
 	}
-	return v.whole(e), nil
+	return v.withContent(e), nil
 }
 
 // Node returns a file or directory that is neither removed itself nor inside a
 // removed directory.
 func (v View) Node(n NodeID) (Entry, bool) {
-	n, at, ok := v.resolve(n)
-	if !ok || !v.lives(n, at) {
+	n, at, ok := v.resolveAlias(n)
+	if !ok || !v.isLive(n, at) {
 		return Entry{}, false
 	}
-	e, ok := v.entryOf(n, at)
-	return v.whole(e), ok
+	e, ok := v.entryByNode(n, at)
+	return v.withContent(e), ok
 }
 
-// lives reports whether a node, which is at at, is reachable from the root.
-func (v View) lives(n NodeID, at node) bool {
+// isLive reports whether a node, which is at at, is reachable from the root.
+func (v View) isLive(n NodeID, at nodeLocation) bool {
 	for n != Root {
-		if at.Removed != 0 {
+		if at.RemovedAt != 0 {
 			return false
 		}
 		n = at.Dir
 		var ok bool
-		if at, ok = v.node(n); !ok {
+		if at, ok = v.locationOf(n); !ok {
 			return false
 		}
 	}
@@ -163,7 +163,7 @@ func (v View) lives(n NodeID, at node) bool {
 // Path returns the path of a node, beginning with "/". It is false when the node
 // or a directory above it is unknown; above a removed node it is the path it had.
 func (v View) Path(n NodeID) (string, bool) {
-	n, at, ok := v.resolve(n)
+	n, at, ok := v.resolveAlias(n)
 	if !ok {
 		return "", false
 	}
@@ -172,7 +172,7 @@ func (v View) Path(n NodeID) (string, bool) {
 	}
 	path := ""
 	for ; n != Root; n = at.Dir {
-		if at, ok = v.node(n); !ok {
+		if at, ok = v.locationOf(n); !ok {
 			return "", false
 		}
 		path = "/" + at.Name + path
@@ -184,41 +184,41 @@ func (v View) Path(n NodeID) (string, bool) {
 // names, beginning behind the name after ("" for the first). Their Content has a
 // Size only: a list of many small files would carry all their bytes.
 func (v View) List(dir NodeID, after string, limit int) []Entry {
-	dir, _, _ = v.resolve(dir)
-	from := append(v.keyOf(dir, after), 0) // a zero byte is in no name
-	return v.list(v.Reader.Scan(nameKey(dir, ""), from), limit)
+	dir, _, _ = v.resolveAlias(dir)
+	from := append(v.nameKeyFor(dir, after), 0) // a zero byte is in no name
+	return v.collectEntries(v.Reader.Scan(nameKey(dir, ""), from), limit)
 }
 
-// ListBack is List from the other end, beginning in front of the name before ("" for the last).
-func (v View) ListBack(dir NodeID, before string, limit int) []Entry {
-	dir, _, _ = v.resolve(dir)
+// ListReverse is List from the other end, beginning in front of the name before ("" for the last).
+func (v View) ListReverse(dir NodeID, before string, limit int) []Entry {
+	dir, _, _ = v.resolveAlias(dir)
 	var below []byte
 	if before != "" {
-		below = v.keyOf(dir, before)
+		below = v.nameKeyFor(dir, before)
 	}
-	return v.list(v.Reader.Back(nameKey(dir, ""), below), limit)
+	return v.collectEntries(v.Reader.ScanReverse(nameKey(dir, ""), below), limit)
 }
 
-func (v View) list(rows iter.Seq2[[]byte, []byte], limit int) (list []Entry) {
-	for e := range entriesOf(rows) {
+func (v View) collectEntries(rows iter.Seq2[[]byte, []byte], limit int) (list []Entry) {
+	for e := range decodeEntries(rows) {
 		if len(list) >= limit {
 			break
 		}
 		if len(list) == cap(list) { // entries are large: append would copy a thousand of them four times over
 			list = slices.Grow(list, min(7*len(list)+16, limit-len(list)))
 		}
-		list = append(list, v.listed(e))
+		list = append(list, v.forListing(e))
 	}
 	return list
 }
 
-// entries goes through what is in a directory, as it is stored.
-func (v View) entries(dir NodeID) iter.Seq[Entry] {
-	return entriesOf(v.Reader.Scan(nameKey(dir, ""), nil))
+// dirEntries goes through what is in a directory, as it is stored.
+func (v View) dirEntries(dir NodeID) iter.Seq[Entry] {
+	return decodeEntries(v.Reader.Scan(nameKey(dir, ""), nil))
 }
 
-// entriesOf reads rows of tableNames, but for the root's own, which has the empty name.
-func entriesOf(rows iter.Seq2[[]byte, []byte]) iter.Seq[Entry] {
+// decodeEntries reads rows of tableNames, but for the root's own, which has the empty name.
+func decodeEntries(rows iter.Seq2[[]byte, []byte]) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		var e Entry
 		for k, b := range rows {
@@ -231,18 +231,18 @@ func entriesOf(rows iter.Seq2[[]byte, []byte]) iter.Seq[Entry] {
 
 // Versions returns the versions of a file, the newest first, at most MaxVersions.
 func (v View) Versions(n NodeID) []Version {
-	n, at, ok := v.resolve(n)
+	n, at, ok := v.resolveAlias(n)
 	if !ok || at.IsDir {
 		return nil
 	}
-	e, ok := v.entryOf(n, at)
+	e, ok := v.entryByNode(n, at)
 	if !ok {
 		return nil
 	}
-	list := []Version{{ID: e.Version, Content: v.content(e), ModTime: e.ModTime, Author: e.Author, Time: e.Changed}}
-	from := versionKey(n, e.Older-min(e.Older, MaxVersions-1))
+	list := []Version{{ID: e.Version, Content: v.contentOf(e), ModTime: e.ModTime, Author: e.Author, Time: e.Changed}}
+	from := versionKey(n, e.OldVersionCount-min(e.OldVersionCount, MaxVersions-1))
 	var older []Version
-	for k, b := range v.Reader.Scan(versionsKey(n), from) {
+	for k, b := range v.Reader.Scan(versionsPrefix(n), from) {
 		var old Version
 		decode(k, b, &old)
 		older = append(older, old)
@@ -253,11 +253,11 @@ func (v View) Versions(n NodeID) []Version {
 	return list
 }
 
-// FilesWith returns the paths of the files whose newest version is one of some contents that have chunks.
-func (v View) FilesWith(contents map[manifest.Print]bool) (paths []string) {
-	for top := range v.entries(Root) {
-		for path, e := range v.files(top) {
-			if e.Size > manifest.InlineMax && contents[v.content(e).Print()] {
+// PathsWithContent returns the paths of the files whose newest version is one of some contents that have chunks.
+func (v View) PathsWithContent(contents map[manifest.Fingerprint]bool) (paths []string) {
+	for top := range v.dirEntries(Root) {
+		for path, e := range v.walkFiles(top) {
+			if e.Size > manifest.MaxInlineSize && contents[v.contentOf(e).Fingerprint()] {
 				paths = append(paths, path)
 			}
 		}
@@ -271,9 +271,9 @@ func (v View) Outcome(id WriteID) (out Outcome, ok bool) {
 	return out, ok
 }
 
-// Decided reports whether a write has used its ID up.
-func (v View) Decided(id WriteID) bool {
-	return id.Seq < v.Floor(id) || v.Reader.Get(writeKey(tableOutcomes, id)) != nil
+// IsCommitted reports whether a write has used its ID up.
+func (v View) IsCommitted(id WriteID) bool {
+	return id.Seq < v.DedupFloor(id) || v.Reader.Get(writeKey(tableOutcomes, id)) != nil
 }
 
 // Contents goes through every content that must be kept: of files, of their older
@@ -296,9 +296,9 @@ func (v View) Contents() iter.Seq[manifest.Content] {
 }
 
 // Stats counts what the space holds.
-func (v View) Stats() Stats { return v.meta().Stats }
+func (v View) Stats() Stats { return v.readMeta().Stats }
 
-func (v View) meta() (m meta) {
+func (v View) readMeta() (m catalogMeta) {
 	v.get(metaKey(), &m)
 	return m
 }

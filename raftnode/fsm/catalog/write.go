@@ -13,31 +13,31 @@ import (
 
 // Limits of a write. Sizes are in bytes.
 const (
-	MaxWrite = 1 << 20
-	MaxAfter = 16
-	MaxName  = 255
-	// MaxDepth is how many names a path may have when something is put there.
-	MaxDepth = 64
-	// MaxProps bounds the names and values of all properties of a node together.
-	MaxProps = 64 << 10
-	MaxOwner = 1 << 10
-	MaxToken = 256
-	// MaxPurge is how many rows of the removed one Purge names.
-	MaxPurge = 256
-	// maxPropNames is how many properties a node has at most: package wire reads no longer map.
-	maxPropNames = 1 << 12
-	maxWhere     = 64
-	maxID        = 64
+	MaxWriteSize    = 1 << 20
+	MaxDependencies = 16
+	MaxNameLen      = 255
+	// MaxPathDepth is how many names a path may have when something is put there.
+	MaxPathDepth = 64
+	// MaxPropsSize bounds the names and values of all properties of a node together.
+	MaxPropsSize    = 64 << 10
+	MaxLockOwnerLen = 1 << 10
+	MaxLockTokenLen = 256
+	// MaxPurgeRefs is how many rows of the removed one Purge names.
+	MaxPurgeRefs = 256
+	// maxPropCount is how many properties a node has at most: package wire reads no longer map.
+	maxPropCount    = 1 << 12
+	maxHouseNameLen = 64
+	maxIDLen        = 64
 )
 
-// EncodeWrite checks w against all limits and encodes it; ErrInvalid or ErrBadName.
+// EncodeWrite checks w against all limits and encodes it; ErrInvalidWrite or ErrBadName.
 func EncodeWrite(w Write) ([]byte, error) {
 	if err := w.check(); err != nil {
 		return nil, err
 	}
 	// Only where a name is made: the tables of normal forms grow with every
 	// Unicode version, and a box with older ones must still apply the write.
-	for _, name := range []string{w.Op.Name, w.Op.ToName, w.Where} {
+	for _, name := range []string{w.Op.Name, w.Op.ToName, w.HouseName} {
 		if !norm.NFC.IsNormalString(name) {
 			return nil, fmt.Errorf("%w: %q is not in normal form C", ErrBadName, name)
 		}
@@ -46,30 +46,30 @@ func EncodeWrite(w Write) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode write: %w", err)
 	}
-	if len(b) > MaxWrite {
-		return nil, fmt.Errorf("%w: %d bytes", ErrInvalid, len(b))
+	if len(b) > MaxWriteSize {
+		return nil, fmt.Errorf("%w: %d bytes", ErrInvalidWrite, len(b))
 	}
 	return b, nil
 }
 
 // DecodeWrite reads what EncodeWrite wrote and checks it again.
 func DecodeWrite(b []byte) (Write, error) {
-	if len(b) > MaxWrite {
-		return Write{}, fmt.Errorf("%w: %d bytes", ErrInvalid, len(b))
+	if len(b) > MaxWriteSize {
+		return Write{}, fmt.Errorf("%w: %d bytes", ErrInvalidWrite, len(b))
 	}
 	var w Write
 	if err := wire.Unmarshal(b, &w); err != nil {
-		return Write{}, fmt.Errorf("%w: %v", ErrInvalid, err)
+		return Write{}, fmt.Errorf("%w: %v", ErrInvalidWrite, err)
 	}
 	return w, w.check()
 }
 
 // CheckName refuses what cannot be the name of anything: "", ".", "..", more than
-// MaxName bytes, invalid UTF-8, "/" and control characters.
+// MaxNameLen bytes, invalid UTF-8, "/" and control characters.
 func CheckName(name string) error {
 	switch {
 	case name == "" || name == "." || name == "..":
-	case len(name) > MaxName || !utf8.ValidString(name):
+	case len(name) > MaxNameLen || !utf8.ValidString(name):
 	case strings.ContainsFunc(name, func(r rune) bool { return r == '/' || unicode.IsControl(r) }):
 	default:
 		return nil
@@ -78,8 +78,8 @@ func CheckName(name string) error {
 }
 
 func (id WriteID) check() error {
-	if id.Box == "" || len(id.Box) > maxID || strings.Contains(string(id.Box), ".") || id.Seq == 0 {
-		return fmt.Errorf("%w: write ID %v", ErrInvalid, id)
+	if id.Box == "" || len(id.Box) > maxIDLen || strings.Contains(string(id.Box), ".") || id.Seq == 0 {
+		return fmt.Errorf("%w: write ID %v", ErrInvalidWrite, id)
 	}
 	return nil
 }
@@ -93,17 +93,17 @@ func (id WriteID) checkOptional() error {
 
 func (w *Write) check() error {
 	switch {
-	case len(w.Author) > maxID || len(w.Where) > maxWhere || !utf8.ValidString(w.Where):
-		return fmt.Errorf("%w: author or house", ErrInvalid)
-	case w.Level != Level && !w.ofLevel1():
-		return fmt.Errorf("%w: not of level %d, or from a newer version", ErrInvalid, max(w.Level, 1))
-	case w.Time < 0 || w.Accepted < 0 || w.Now < 0 || w.Floor > w.ID.Seq || len(w.After) > MaxAfter:
-		return fmt.Errorf("%w: time, floor or predecessors", ErrInvalid)
+	case len(w.Author) > maxIDLen || len(w.HouseName) > maxHouseNameLen || !utf8.ValidString(w.HouseName):
+		return fmt.Errorf("%w: author or house", ErrInvalidWrite)
+	case w.Level != Level && !w.fitsLevel1():
+		return fmt.Errorf("%w: not of level %d, or from a newer version", ErrInvalidWrite, max(w.Level, 1))
+	case w.Time < 0 || w.AcceptedAt < 0 || w.LeaderTime < 0 || w.DedupFloor > w.ID.Seq || len(w.DependsOn) > MaxDependencies:
+		return fmt.Errorf("%w: time, floor or predecessors", ErrInvalidWrite)
 	}
 	if err := w.ID.check(); err != nil {
 		return err
 	}
-	for _, id := range w.After {
+	for _, id := range w.DependsOn {
 		if err := id.check(); err != nil {
 			return err
 		}
@@ -112,12 +112,12 @@ func (w *Write) check() error {
 }
 
 func (o *Op) check() error {
-	ids := []WriteID{o.Base, o.Version}
-	if o.Over != nil {
-		ids = append(ids, *o.Over)
+	ids := []WriteID{o.BaseWrite, o.RestoreVersion}
+	if o.OverwriteVersion != nil {
+		ids = append(ids, *o.OverwriteVersion)
 	}
-	for _, m := range o.Purge {
-		ids = append(ids, m.Placed)
+	for _, m := range o.PurgeRefs {
+		ids = append(ids, m.LocationVersion)
 	}
 	for _, id := range ids {
 		if err := id.checkOptional(); err != nil {
@@ -139,8 +139,8 @@ func (o *Op) check() error {
 }
 
 func (o *Op) checkProps() error {
-	if !PropsFit(o.Props) || len(o.Only) > 2*maxPropNames || o.ModTime < 0 {
-		return fmt.Errorf("%w: %d properties, time %d", ErrInvalid, len(o.Props), o.ModTime)
+	if !PropsWithinLimits(o.Props) || len(o.ChangedProps) > 2*maxPropCount || o.ModTime < 0 {
+		return fmt.Errorf("%w: %d properties, time %d", ErrInvalidWrite, len(o.Props), o.ModTime)
 	}
 	return nil
 }
@@ -164,34 +164,34 @@ func (o *Op) checkKind() error {
 	switch o.Kind {
 	case Put:
 		if o.Content == nil {
-			return fmt.Errorf("%w: put without content", ErrInvalid)
+			return fmt.Errorf("%w: put without content", ErrInvalidWrite)
 		}
 		if err := o.Content.Validate(); err != nil {
-			return fmt.Errorf("%w: %w", ErrInvalid, err)
+			return fmt.Errorf("%w: %w", ErrInvalidWrite, err)
 		}
 	case SetLock, Unlock:
 		l := o.Lock
-		bad = l == nil || l.Token == "" || len(l.Token) > MaxToken || len(l.Owner) > MaxOwner || l.Expires < 0 || len(l.Author) > maxID || l.Path != ""
+		bad = l == nil || l.Token == "" || len(l.Token) > MaxLockTokenLen || len(l.Owner) > MaxLockOwnerLen || l.Expires < 0 || len(l.Author) > maxIDLen || l.Path != ""
 	case Restore:
 		bad = o.Node == Root
 	case Purge:
-		bad = len(o.Purge) == 0 || len(o.Purge) > MaxPurge
-	case Mkdir, Move, Remove, SetProps, Tidy:
+		bad = len(o.PurgeRefs) == 0 || len(o.PurgeRefs) > MaxPurgeRefs
+	case Mkdir, Move, Remove, SetProps, Cleanup:
 	default:
-		return fmt.Errorf("%w: unknown kind %d, from a newer version", ErrInvalid, o.Kind)
+		return fmt.Errorf("%w: unknown kind %d, from a newer version", ErrInvalidWrite, o.Kind)
 	}
-	if bad || o.hasOthers() {
-		return fmt.Errorf("%w: kind %d", ErrInvalid, o.Kind)
+	if bad || o.hasFieldOfOtherKind() {
+		return fmt.Errorf("%w: kind %d", ErrInvalidWrite, o.Kind)
 	}
 	return nil
 }
 
-// hasOthers reports whether the op has a field of another kind.
-func (o *Op) hasOthers() bool {
-	return o.Kind != Put && (o.Content != nil || o.Record) ||
+// hasFieldOfOtherKind reports whether the op has a field of another kind.
+func (o *Op) hasFieldOfOtherKind() bool {
+	return o.Kind != Put && (o.Content != nil || o.LastWriterWins) ||
 		o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil ||
-		o.Kind != Put && o.Kind != SetProps && len(o.Only) > 0 ||
-		o.Kind != Purge && len(o.Purge) > 0 ||
-		o.Kind != Move && o.Kind != Remove && o.Saw != 0 ||
-		o.Kind != Move && o.Over != nil
+		o.Kind != Put && o.Kind != SetProps && len(o.ChangedProps) > 0 ||
+		o.Kind != Purge && len(o.PurgeRefs) > 0 ||
+		o.Kind != Move && o.Kind != Remove && o.SeenArrivals != 0 ||
+		o.Kind != Move && o.OverwriteVersion != nil
 }

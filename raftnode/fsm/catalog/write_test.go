@@ -20,28 +20,28 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// full is a valid write of each kind with every field that it may have.
-func full() map[Kind]Write {
+// sampleWrites is a valid write of each kind with every field that it may have.
+func sampleWrites() map[OpKind]Write {
 	id := WriteID{"12D3KooWbox", 0xfeed, 9}
 	base := WriteID{"12D3KooWother", 1, 2}
 	write := func(op Op) Write {
-		return Write{ID: id, Author: "0123456789abcdef", Time: start, Where: "Oak Street", After: []WriteID{{id.Box, id.Inc, 8}}, Floor: 7, Op: op}
+		return Write{ID: id, Author: "0123456789abcdef", Time: testStartTime, HouseName: "Oak Street", DependsOn: []WriteID{{id.Box, id.Incarnation, 8}}, DedupFloor: 7, Op: op}
 	}
 	props := map[string][]byte{"DAV:x": []byte("<x/>"), "a": nil}
-	return map[Kind]Write{
-		Put:      write(Op{Kind: Put, Dir: NodeID{1}, Name: "f.txt", Node: NodeID{2}, Base: base, Content: text("hen"), ModTime: 5, Props: props, If: Condition{Match: &base, Absent: true}}),
+	return map[OpKind]Write{
+		Put:      write(Op{Kind: Put, Dir: NodeID{1}, Name: "f.txt", Node: NodeID{2}, BaseWrite: base, Content: inlineContent("hen"), ModTime: 5, Props: props, If: Condition{Match: &base, Absent: true}}),
 		Mkdir:    write(Op{Kind: Mkdir, Dir: NodeID{1}, Name: "d", Props: props}),
-		Move:     write(Op{Kind: Move, Dir: NodeID{1}, Name: "a", Node: NodeID{2}, Base: base, ToDir: NodeID{3}, ToName: "b", Overwrite: true}),
-		Remove:   write(Op{Kind: Remove, Dir: NodeID{1}, Name: "a", Node: NodeID{2}, Base: base}),
-		Restore:  write(Op{Kind: Restore, Node: NodeID{2}, ToDir: NodeID{3}, ToName: "b", Version: base}),
+		Move:     write(Op{Kind: Move, Dir: NodeID{1}, Name: "a", Node: NodeID{2}, BaseWrite: base, ToDir: NodeID{3}, ToName: "b", Overwrite: true}),
+		Remove:   write(Op{Kind: Remove, Dir: NodeID{1}, Name: "a", Node: NodeID{2}, BaseWrite: base}),
+		Restore:  write(Op{Kind: Restore, Node: NodeID{2}, ToDir: NodeID{3}, ToName: "b", RestoreVersion: base}),
 		SetProps: write(Op{Kind: SetProps, Props: props}),
 		SetLock:  write(Op{Kind: SetLock, Node: NodeID{2}, Lock: &Lock{Token: "urn:uuid:1", Owner: "<o/>", Depth0: true, Expires: 9}}),
 		Unlock:   write(Op{Kind: Unlock, Node: NodeID{2}, Lock: &Lock{Token: "urn:uuid:1"}}),
 	}
 }
 
-func TestWritesGoThereAndBack(t *testing.T) {
-	for kind, w := range full() {
+func TestEncodeWrite_RoundTrips(t *testing.T) {
+	for kind, w := range sampleWrites() {
 		b, err := EncodeWrite(w)
 		if err != nil {
 			t.Fatalf("kind %d: %v", kind, err)
@@ -62,12 +62,12 @@ func TestWritesGoThereAndBack(t *testing.T) {
 	}
 }
 
-// TestGoldenEncoding guards what lies in logs and journals.
-func TestGoldenEncoding(t *testing.T) {
+// TestEncodeWrite_MatchesGolden guards what lies in logs and journals.
+func TestEncodeWrite_MatchesGolden(t *testing.T) {
 	const want = "a701a3016b313244334b6f6f57626f780219feed0309027030313233343536373839616263646566031b000001a1cfa10a00046a4f616b2053747265" +
 		"65740581a3016b313244334b6f6f57626f780219feed0308060707a50104025001000000000000000000000000000000036161045002000000000000" +
 		"00000000000000000005a3016d313244334b6f6f576f7468657202010302"
-	b, err := EncodeWrite(full()[Remove])
+	b, err := EncodeWrite(sampleWrites()[Remove])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,45 +76,45 @@ func TestGoldenEncoding(t *testing.T) {
 	}
 }
 
-func TestEncodeRefuses(t *testing.T) {
-	bad := func(kind Kind, change func(*Write)) Write {
-		w := full()[kind]
+func TestEncodeWrite_RejectsInvalidWrites(t *testing.T) {
+	bad := func(kind OpKind, change func(*Write)) Write {
+		w := sampleWrites()[kind]
 		change(&w)
 		return w
 	}
-	long := strings.Repeat("x", MaxName+1)
+	long := strings.Repeat("x", MaxNameLen+1)
 	invalid := map[string]Write{
 		"no box":             bad(Put, func(w *Write) { w.ID.Box = "" }),
 		"long box":           bad(Put, func(w *Write) { w.ID.Box = ident.BoxID(strings.Repeat("x", 65)) }),
 		"dot in box":         bad(Put, func(w *Write) { w.ID.Box = "a.b" }),
 		"number zero":        bad(Put, func(w *Write) { w.ID.Seq = 0 }),
-		"floor above":        bad(Put, func(w *Write) { w.Floor = 10 }),
+		"floor above":        bad(Put, func(w *Write) { w.DedupFloor = 10 }),
 		"negative time":      bad(Put, func(w *Write) { w.Time = -1 }),
 		"long author":        bad(Put, func(w *Write) { w.Author = ident.AccountID(long) }),
-		"long house":         bad(Put, func(w *Write) { w.Where = strings.Repeat("x", 65) }),
-		"many predecessors":  bad(Put, func(w *Write) { w.After = slices.Repeat(w.After, MaxAfter+1) }),
-		"zero predecessor":   bad(Put, func(w *Write) { w.After = []WriteID{{}} }),
-		"bad base":           bad(Put, func(w *Write) { w.Op.Base = WriteID{Seq: 1} }),
+		"long house":         bad(Put, func(w *Write) { w.HouseName = strings.Repeat("x", 65) }),
+		"many predecessors":  bad(Put, func(w *Write) { w.DependsOn = slices.Repeat(w.DependsOn, MaxDependencies+1) }),
+		"zero predecessor":   bad(Put, func(w *Write) { w.DependsOn = []WriteID{{}} }),
+		"bad base":           bad(Put, func(w *Write) { w.Op.BaseWrite = WriteID{Seq: 1} }),
 		"bad match":          bad(Put, func(w *Write) { w.Op.If.Match = &WriteID{} }),
 		"no content":         bad(Put, func(w *Write) { w.Op.Content = nil }),
 		"content of a list":  bad(Put, func(w *Write) { w.Op.Content = &manifest.Content{Size: 5} }),
 		"negative mtime":     bad(Put, func(w *Write) { w.Op.ModTime = -1 }),
-		"large properties":   bad(SetProps, func(w *Write) { w.Op.Props = map[string][]byte{"x": make([]byte, MaxProps)} }),
-		"content of mkdir":   bad(Mkdir, func(w *Write) { w.Op.Content = text("x") }),
+		"large properties":   bad(SetProps, func(w *Write) { w.Op.Props = map[string][]byte{"x": make([]byte, MaxPropsSize)} }),
+		"content of mkdir":   bad(Mkdir, func(w *Write) { w.Op.Content = inlineContent("x") }),
 		"lock of mkdir":      bad(Mkdir, func(w *Write) { w.Op.Lock = &Lock{Token: "t"} }),
 		"no lock":            bad(SetLock, func(w *Write) { w.Op.Lock = nil }),
 		"no token":           bad(Unlock, func(w *Write) { w.Op.Lock = &Lock{} }),
 		"long token":         bad(SetLock, func(w *Write) { w.Op.Lock.Token = long + long }),
-		"long owner":         bad(SetLock, func(w *Write) { w.Op.Lock.Owner = strings.Repeat("x", MaxOwner+1) }),
+		"long owner":         bad(SetLock, func(w *Write) { w.Op.Lock.Owner = strings.Repeat("x", MaxLockOwnerLen+1) }),
 		"restore of nothing": bad(Restore, func(w *Write) { w.Op.Node = Root }),
 		"kind zero":          bad(Mkdir, func(w *Write) { w.Op.Kind = 0 }),
 		"unknown kind":       bad(Mkdir, func(w *Write) { w.Op.Kind = 77 }),
 	}
 	for name, w := range invalid {
-		if _, err := EncodeWrite(w); !errors.Is(err, ErrInvalid) {
+		if _, err := EncodeWrite(w); !errors.Is(err, ErrInvalidWrite) {
 			t.Errorf("%s: got %v, want ErrInvalid", name, err)
 		}
-		if _, err := DecodeWrite(wire.MustMarshal(w)); !errors.Is(err, ErrInvalid) {
+		if _, err := DecodeWrite(wire.MustMarshal(w)); !errors.Is(err, ErrInvalidWrite) {
 			t.Errorf("%s, decoded: got %v, want ErrInvalid", name, err)
 		}
 	}
@@ -128,15 +128,15 @@ func TestEncodeRefuses(t *testing.T) {
 	if _, err := EncodeWrite(bad(Put, func(w *Write) { w.Op.Name = "cafe\u0301" })); !errors.Is(err, ErrBadName) {
 		t.Errorf("not in normal form: got %v, want ErrBadName", err)
 	}
-	if _, err := DecodeWrite(make([]byte, MaxWrite+1)); !errors.Is(err, ErrInvalid) {
+	if _, err := DecodeWrite(make([]byte, MaxWriteSize+1)); !errors.Is(err, ErrInvalidWrite) {
 		t.Errorf("too long: got %v", err)
 	}
-	if _, err := DecodeWrite([]byte("junk")); !errors.Is(err, ErrInvalid) {
+	if _, err := DecodeWrite([]byte("junk")); !errors.Is(err, ErrInvalidWrite) {
 		t.Errorf("junk: got %v", err)
 	}
 }
 
-func TestShares(t *testing.T) {
+func TestFootprint_MustPrecede(t *testing.T) {
 	id := WriteID{"box", 1, 1}
 	d, e, f := NodeID{1}, NodeID{2}, NodeID{3}
 	for _, tt := range []struct {
@@ -150,22 +150,22 @@ func TestShares(t *testing.T) {
 		{"one name", Op{Kind: Put, Dir: d, Name: "a"}, Op{Kind: Put, Dir: d, Name: "A"}, true},
 		{"one name in two directories", Op{Kind: Put, Dir: d, Name: "a"}, Op{Kind: Put, Dir: e, Name: "a"}, false},
 		{"one file", Op{Kind: Put, Node: f, Name: "a"}, Op{Kind: Put, Node: f, Name: "z"}, true},
-		{"the file it made", Op{Kind: Put, Name: "a"}, Op{Kind: Put, Node: NodeOf(id), Name: "z"}, true},
-		{"the version it made", Op{Kind: Put, Node: f, Name: "a"}, Op{Kind: Put, Base: id, Name: "z"}, true},
-		{"in the directory it made", Op{Kind: Mkdir, Name: "d"}, Op{Kind: Put, Dir: NodeOf(id), Name: "z"}, true},
+		{"the file it made", Op{Kind: Put, Name: "a"}, Op{Kind: Put, Node: NodeIDFor(id), Name: "z"}, true},
+		{"the version it made", Op{Kind: Put, Node: f, Name: "a"}, Op{Kind: Put, BaseWrite: id, Name: "z"}, true},
+		{"in the directory it made", Op{Kind: Mkdir, Name: "d"}, Op{Kind: Put, Dir: NodeIDFor(id), Name: "z"}, true},
 		{"into the directory it moved", Op{Kind: Move, Node: d, Name: "d", ToName: "e"}, Op{Kind: Move, Node: f, ToDir: d, ToName: "z"}, true},
 		{"the name it freed", Op{Kind: Move, Node: f, Name: "a", ToName: "b"}, Op{Kind: Put, Name: "a"}, true},
 		{"removal of the directory it filled", Op{Kind: Put, Dir: d, Name: "a"}, Op{Kind: Remove, Node: d, Name: "d"}, true},
 		{"properties of the directory it filled", Op{Kind: Put, Dir: d, Name: "a"}, Op{Kind: SetProps, Node: d, Name: "d"}, false},
 	} {
-		if got := tt.first.Trace(id).Shares(tt.later.Trace(WriteID{})); got != tt.want {
+		if got := tt.first.Footprint(id).MustPrecede(tt.later.Footprint(WriteID{})); got != tt.want {
 			t.Errorf("%s: got %v", tt.name, got)
 		}
 	}
 }
 
 func FuzzDecodeWrite(f *testing.F) {
-	for _, w := range slices.AppendSeq(newer(), maps.Values(full())) {
+	for _, w := range slices.AppendSeq(level2Writes(), maps.Values(sampleWrites())) {
 		b, err := EncodeWrite(w)
 		if err != nil {
 			f.Fatal(err)
@@ -184,7 +184,7 @@ func FuzzDecodeWrite(f *testing.F) {
 		if a, b := wire.MustMarshal(w), wire.MustMarshal(again); !bytes.Equal(a, b) {
 			t.Fatalf("%x, then %x", a, b)
 		}
-		if _, err := Apply(kv.NewLayer(kv.Empty{}), 1, w, nil); err != nil {
+		if _, err := Apply(kv.NewLayer(kv.EmptyReader{}), 1, w, nil); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -196,8 +196,8 @@ func FuzzApply(f *testing.F) {
 	f.Add([]byte("Straße, ılık: записи второго уровня, 第二のレベル"))
 	f.Add([]byte{3, 1, 2, 3, 4, 5, 6, 7, 4, 9, 9, 9, 9, 9, 9, 9, 1, 0, 0, 0, 0, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := newSpace(t)
-		s.script("d/ d/e/ d/f=0 a=1")
+		s := newTestSpace(t)
+		s.runScript("d/ d/e/ d/f=0 a=1")
 		nodes := []NodeID{Root, s.stat("/d").Node, s.stat("/d/e").Node, s.stat("/d/f").Node, s.stat("/a").Node, {9}}
 		versions := []WriteID{{}, s.stat("/a").Version, s.stat("/d/f").Version, s.stat("/d").Version}
 		pick := func(c byte) NodeID { return nodes[int(c)%len(nodes)] }
@@ -207,19 +207,19 @@ func FuzzApply(f *testing.F) {
 			}
 			s.now += int64(c[7]) * day / 16
 			s.level = uint64(1 + c[0]/128)
-			op := Op{Kind: Kind(c[0]%10 + 1), Dir: pick(c[1]), Node: pick(c[2]), Name: string('a' + rune(c[3]%8)), ToDir: pick(c[4]), ToName: string('A' + rune(c[5]%8)),
-				Base: versions[int(c[6])%len(versions)], Overwrite: c[5] > 127, If: Condition{Absent: c[3] > 200}}
+			op := Op{Kind: OpKind(c[0]%10 + 1), Dir: pick(c[1]), Node: pick(c[2]), Name: string('a' + rune(c[3]%8)), ToDir: pick(c[4]), ToName: string('A' + rune(c[5]%8)),
+				BaseWrite: versions[int(c[6])%len(versions)], Overwrite: c[5] > 127, If: Condition{Absent: c[3] > 200}}
 			switch op.Kind {
 			case Put:
-				op.Content, op.Record = text(fmt.Sprint(c[6]%16)), c[4] > 127
+				op.Content, op.LastWriterWins = inlineContent(fmt.Sprint(c[6]%16)), c[4] > 127
 			case Purge:
-				if op = s.purgeOp(); len(op.Purge) == 0 {
+				if op = s.emptyTrashOp(); len(op.PurgeRefs) == 0 {
 					continue
 				}
 			case SetLock, Unlock:
 				op.Lock = &Lock{Token: fmt.Sprint(c[6] % 4), Depth0: c[5] > 127, Expires: s.now + int64(c[4])*day/16}
 			case Restore:
-				op.Version = versions[int(c[5])%len(versions)]
+				op.RestoreVersion = versions[int(c[5])%len(versions)]
 				if op.Node == Root {
 					continue
 				}
@@ -228,11 +228,11 @@ func FuzzApply(f *testing.F) {
 			if c[7]&1 == 1 {
 				who = bob
 			}
-			w := s.write(who, op)
-			w.Promised = s.level == 2 && c[7]&2 != 0
+			w := s.newWrite(who, op)
+			w.EarlyAck = s.level == 2 && c[7]&2 != 0
 			out := s.apply(w)
 			if s.level == 2 && c[7]&4 != 0 {
-				out = s.apply(promised(w))
+				out = s.apply(withEarlyAck(w))
 			}
 			if out.Node != Root {
 				nodes, versions = append(nodes, out.Node), append(versions, out.Version)

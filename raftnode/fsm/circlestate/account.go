@@ -6,29 +6,29 @@ import (
 	"redhen/provision/ident"
 )
 
-// newAccount makes an account, and its space when one comes along.
-func (t *txn) newAccount(a Account, space *NewSpace) Code {
+// createAccount makes an account, and its space when one comes along.
+func (t *txn) createAccount(a Account, space *SpaceSpec) ResultCode {
 	switch {
-	case t.meta.Accounts >= MaxAccounts:
-		return Full
+	case t.meta.AccountCount >= MaxAccounts:
+		return LimitReached
 	case t.has(accountKey(a.ID)):
-		return Exists
+		return AlreadyExists
 	case t.has(accountNameKey(a.Name)):
 		return NameTaken
 	case space == nil && a.Space != 0:
-		return Missing
-	case space != nil && (space.Space.ID != a.Space || space.Space.Owner != a.ID || space.level() > 1):
+		return NotFound
+	case space != nil && (space.Space.ID != a.Space || space.Space.Owner != a.ID || space.requiredLevel() > 1):
 		return Invalid
 	}
-	a.Created, a.Devices, a.Passkeys, a.Removed = t.cmd.Time, nil, nil, false
+	a.Created, a.AppPasswords, a.Passkeys, a.Removed = t.cmd.Time, nil, nil, false
 	t.putAccount(a)
 	t.putRaw(accountNameKey(a.Name), []byte(a.ID))
-	t.meta.Accounts++
-	t.note(Entry{What: "account-added", About: map[string]string{"account": string(a.ID), "name": a.Name}})
+	t.meta.AccountCount++
+	t.logEvent(Event{Type: "account-added", Attrs: map[string]string{"account": string(a.ID), "name": a.Name}})
 	if space == nil {
 		return Done
 	}
-	return t.newSpace(*space)
+	return t.createSpace(*space)
 }
 
 func (t *txn) putAccount(a Account) {
@@ -37,149 +37,149 @@ func (t *txn) putAccount(a Account) {
 	t.put(accountKey(a.ID), a)
 }
 
-// stands reports whether an account exists and is not removed.
-func (v View) stands(id ident.AccountID) bool {
+// isActiveAccount reports whether an account exists and is not removed.
+func (v View) isActiveAccount(id ident.AccountID) bool {
 	a, ok := v.Account(id)
 	return ok && !a.Removed
 }
 
-// standing returns an account that exists and is not removed.
-func (t *txn) standing(id ident.AccountID) (Account, bool) {
+// activeAccount returns an account that exists and is not removed.
+func (t *txn) activeAccount(id ident.AccountID) (Account, bool) {
 	a, ok := t.Account(id)
 	return a, ok && !a.Removed
 }
 
-// keeps reports whether the account is the keeper of an active box.
-func (t *txn) keeps(id ident.AccountID) bool {
+// isKeeper reports whether the account is the keeper of an active box.
+func (t *txn) isKeeper(id ident.AccountID) bool {
 	_, ok := t.roster.KeeperKey(id)
 	return ok
 }
 
-func (p *PutAccount) apply(t *txn) Code {
-	if p.If == 0 {
-		return t.newAccount(p.Account, p.Space)
+func (p *PutAccount) apply(t *txn) ResultCode {
+	if p.IfVersion == 0 {
+		return t.createAccount(p.Account, p.Space)
 	}
-	old, ok := t.standing(p.Account.ID)
+	old, ok := t.activeAccount(p.Account.ID)
 	switch {
 	case !ok:
-		return Missing
-	case old.Version != p.If:
-		return Changed
+		return NotFound
+	case old.Version != p.IfVersion:
+		return VersionConflict
 	case p.Space != nil:
 		return Invalid
 	}
-	return t.changeAccount(old, p.Account)
+	return t.updateAccount(old, p.Account)
 }
 
-// changeAccount keeps what only the directory sets, and refuses what never
+// updateAccount keeps what only the directory sets, and refuses what never
 // changes: the login name (devices are bound to it), and the key that the roster
 // knows an active box's keeper by.
-func (t *txn) changeAccount(old, a Account) Code {
+func (t *txn) updateAccount(old, a Account) ResultCode {
 	switch {
 	case a.Name != old.Name:
 		return Invalid
-	case !old.KeeperKey.Equal(a.KeeperKey) && t.keeps(old.ID):
-		return Keeps
+	case !old.KeeperKey.Equal(a.KeeperKey) && t.isKeeper(old.ID):
+		return StillKeeper
 	}
 	if a.Space != old.Space {
 		if s, ok := t.Space(a.Space); a.Space != 0 && (!ok || s.Owner != a.ID) {
-			return Missing
-		} else if s.level() > 1 || len(t.Links(s.ID)) > 0 {
+			return NotFound
+		} else if s.requiredLevel() > 1 || len(t.ShareLinks(s.ID)) > 0 {
 			return Invalid // Invariant: nobody's own files come to lie where others look.
 		}
 	}
-	a.Devices, a.Created, a.Removed, a.InvitedBy = old.Devices, old.Created, false, old.InvitedBy
-	a.Passkeys, a.Epoch = old.Passkeys, max(a.Epoch, old.Epoch)
+	a.AppPasswords, a.Created, a.Removed, a.InvitedBy = old.AppPasswords, old.Created, false, old.InvitedBy
+	a.Passkeys, a.SessionEpoch = old.Passkeys, max(a.SessionEpoch, old.SessionEpoch)
 	if !old.KeeperKey.Equal(a.KeeperKey) || len(a.SealedKey) == 0 && !bytes.Equal(old.Password, a.Password) {
-		t.dropFor(a)
+		t.dropTransfersTo(a)
 	}
 	t.putAccount(a)
 	return Done
 }
 
-func (r *RemoveAccount) apply(t *txn) Code {
-	a, ok := t.standing(r.ID)
+func (r *RemoveAccount) apply(t *txn) ResultCode {
+	a, ok := t.activeAccount(r.ID)
 	switch {
 	case !ok:
-		return Missing
-	case a.Version != r.If:
-		return Changed
-	case t.keeps(r.ID):
-		return Keeps
+		return NotFound
+	case a.Version != r.IfVersion:
+		return VersionConflict
+	case t.isKeeper(r.ID):
+		return StillKeeper
 	}
 	t.delete(accountNameKey(a.Name))
-	t.delete(nextKeyKey(a.ID))
-	t.dropFor(a)
-	t.meta.Accounts--
+	t.delete(pendingKeeperKeyKey(a.ID))
+	t.dropTransfersTo(a)
+	t.meta.AccountCount--
 	if t.Level() >= 2 {
-		t.delete(sideKey(a.ID))
-		t.leaveSpaces(a)
-		(&DropSealed{Name: SealedOf(a.ID)}).apply(t)
+		t.delete(sideChoiceKey(a.ID))
+		t.removeFromAllSpaces(a)
+		(&DropSealed{Name: AccountSealedPrefix(a.ID)}).apply(t)
 	}
-	a.Removed, a.Password, a.SealedKey, a.Devices, a.Passkeys = true, nil, nil, nil, nil
-	a.Epoch++
+	a.Removed, a.Password, a.SealedKey, a.AppPasswords, a.Passkeys = true, nil, nil, nil, nil
+	a.SessionEpoch++
 	t.putAccount(a)
-	t.note(Entry{What: "account-removed", About: map[string]string{"account": string(a.ID), "name": a.Name}})
+	t.logEvent(Event{Type: "account-removed", Attrs: map[string]string{"account": string(a.ID), "name": a.Name}})
 	return Done
 }
 
-func (d *AddDevice) apply(t *txn) Code {
-	a, ok := t.standing(d.Account)
+func (d *AddAppPassword) apply(t *txn) ResultCode {
+	a, ok := t.activeAccount(d.Account)
 	if !ok {
-		return Missing
+		return NotFound
 	}
-	if len(a.Devices) >= MaxDevices {
-		return Full
+	if len(a.AppPasswords) >= MaxAppPasswords {
+		return LimitReached
 	}
-	if a.device(d.Device.ID) >= 0 {
-		return Exists
+	if a.appPasswordIndex(d.AppPassword.ID) >= 0 {
+		return AlreadyExists
 	}
-	added := d.Device
+	added := d.AppPassword
 	added.Created = t.cmd.Time
-	a.Devices = append(a.Devices, added)
+	a.AppPasswords = append(a.AppPasswords, added)
 	t.putAccount(a)
 	return Done
 }
 
-func (d *RemoveDevice) apply(t *txn) Code {
-	a, ok := t.standing(d.Account)
+func (d *RemoveAppPassword) apply(t *txn) ResultCode {
+	a, ok := t.activeAccount(d.Account)
 	if !ok {
-		return Missing
+		return NotFound
 	}
-	i := a.device(d.Device)
+	i := a.appPasswordIndex(d.AppPasswordID)
 	if i < 0 {
-		return Missing
+		return NotFound
 	}
-	a.Devices = append(a.Devices[:i], a.Devices[i+1:]...)
+	a.AppPasswords = append(a.AppPasswords[:i], a.AppPasswords[i+1:]...)
 	t.putAccount(a)
 	return Done
 }
 
-// device returns the place of a device in the list, -1 when it is not there.
-func (a *Account) device(id string) int {
-	for i := range a.Devices {
-		if a.Devices[i].ID == id {
+// appPasswordIndex returns the place of a device in the list, -1 when it is not there.
+func (a *Account) appPasswordIndex(id string) int {
+	for i := range a.AppPasswords {
+		if a.AppPasswords[i].ID == id {
 			return i
 		}
 	}
 	return -1
 }
 
-func (i *Invite) apply(t *txn) Code {
-	if _, ok := t.standing(i.By); !ok {
-		return Missing
+func (i *Invite) apply(t *txn) ResultCode {
+	if _, ok := t.activeAccount(i.InvitedBy); !ok {
+		return NotFound
 	}
 	known := t.has(inviteKey(i.Hash))
 	if i.Expires <= t.cmd.Time {
 		return t.dropInvite(i.Hash, known)
 	}
 	if !known {
-		t.dropExpired()
-		if t.meta.Invites >= MaxInvites {
-			return Full
+		t.dropExpiredInvites()
+		if t.meta.InviteCount >= MaxInvites {
+			return LimitReached
 		}
-		t.meta.Invites++
-		t.record(CredentialRef{Kind: CredInvite, ID: i.Hash[:]})
+		t.meta.InviteCount++
+		t.recordOrigin(CredentialRef{Kind: CredInvite, ID: i.Hash[:]})
 	}
 	made := *i
 	made.Created = t.cmd.Time
@@ -187,19 +187,19 @@ func (i *Invite) apply(t *txn) Code {
 	return Done
 }
 
-func (t *txn) dropInvite(hash [32]byte, known bool) Code {
+func (t *txn) dropInvite(hash [32]byte, known bool) ResultCode {
 	if !known {
-		return Missing
+		return NotFound
 	}
 	t.delete(inviteKey(hash))
-	t.forget(CredentialRef{Kind: CredInvite, ID: hash[:]})
-	t.meta.Invites--
+	t.deleteOrigin(CredentialRef{Kind: CredInvite, ID: hash[:]})
+	t.meta.InviteCount--
 	return Done
 }
 
-// dropExpired makes room when all places are taken.
-func (t *txn) dropExpired() {
-	if t.meta.Invites < MaxInvites {
+// dropExpiredInvites makes room when all places are taken.
+func (t *txn) dropExpiredInvites() {
+	if t.meta.InviteCount < MaxInvites {
 		return
 	}
 	for _, i := range t.Invites() {
@@ -209,21 +209,21 @@ func (t *txn) dropExpired() {
 	}
 }
 
-func (u *UseInvite) apply(t *txn) Code {
+func (u *UseInvite) apply(t *txn) ResultCode {
 	i, ok := t.Invite(u.Hash)
 	switch {
 	case !ok:
-		return Missing
+		return NotFound
 	case i.Expires <= t.cmd.Time:
-		return Expired
+		return InviteExpired
 	case i.Name != "" && i.Name != u.Account.Name:
 		return Invalid
 	}
 	t.dropInvite(u.Hash, true)
 	a := u.Account
-	a.InvitedBy = i.By
-	if o, ok := t.Origin(CredentialRef{Kind: CredInvite, ID: u.Hash[:]}); ok && o.Box != t.cmd.By {
-		t.recordAt(CredentialRef{CredAccount, a.ID, []byte("invited")}, o.Box)
+	a.InvitedBy = i.InvitedBy
+	if o, ok := t.CredentialOrigin(CredentialRef{Kind: CredInvite, ID: u.Hash[:]}); ok && o.Box != t.cmd.Proposer {
+		t.recordOriginAt(CredentialRef{CredAccount, a.ID, []byte("invited")}, o.Box)
 	}
-	return t.newAccount(a, u.Space)
+	return t.createAccount(a, u.Space)
 }

@@ -9,10 +9,10 @@ import (
 	"redhen/provision/roster"
 )
 
-// maxLogin is the length of a login name in bytes.
-const maxLogin = 32
+// maxLoginLen is the length of a login name in bytes.
+const maxLoginLen = 32
 
-// Branch returns the commands that bring what one side of a circle that parted, mine,
+// BranchCommands returns the commands that bring what one side of a circle that parted, mine,
 // knows of people and spaces to the other, theirs, as far as the circle is to have it:
 // accounts and spaces that were made, with another name where it is taken; accounts and
 // device passwords that were ended; passwords that were changed more often here. Box is
@@ -21,78 +21,78 @@ const maxLogin = 32
 // The Replicas of spaces are the caller's to fill in. Invites, petitions, sealed values and the diary stay behind; boxes
 // that were admitted after a takeover must be invited again. Members, owners, sites, links and ends come where both sides
 // have level 2. Some commands wait for others: the caller asks again until nothing is left.
-func Branch(mine, theirs View, box ident.BoxID, alone bool) []Command {
-	if _, came := theirs.MarriageOf(mine.Roster().Circle(), box); came {
-		return (&branch{mine: mine, theirs: theirs, box: box}).inLaws()
+func BranchCommands(source, target View, box ident.BoxID, autonomous bool) []Command {
+	if _, wasMerged := target.FindCompletedMerge(source.Roster().Circle(), box); wasMerged {
+		return (&branchDiff{source: source, target: target, box: box}).commandsAfterCircleMerge()
 	}
-	wasAt, tookOver := takenOver(mine, theirs)
-	isAt, taken := takenOver(theirs, mine)
-	b := &branch{mine: mine, theirs: theirs, box: box, since: min(wasAt, isAt), alone: alone || tookOver}
-	if f, forked := forkOf(mine, theirs); forked && !tookOver && !taken {
-		b.fork, b.alone = &f, true
+	sourceTakeoverAt, sourceTookOver := takeoverTime(source, target)
+	targetTakeoverAt, targetTookOver := takeoverTime(target, source)
+	b := &branchDiff{source: source, target: target, box: box, divergedAt: min(sourceTakeoverAt, targetTakeoverAt), autonomous: autonomous || sourceTookOver}
+	if f, forked := findForkPoint(source, target); forked && !sourceTookOver && !targetTookOver {
+		b.fork, b.autonomous = &f, true
 	}
-	shares := min(mine.Level(), theirs.Level()) >= 2
-	if shares {
-		for _, s := range theirs.Spaces() {
-			b.shared(s)
+	supportsSharing := min(source.Level(), target.Level()) >= 2
+	if supportsSharing {
+		for _, s := range target.Spaces() {
+			b.mergeSharing(s)
 		}
 	}
-	for _, a := range mine.Accounts() {
-		b.account(a)
+	for _, a := range source.Accounts() {
+		b.mergeAccount(a)
 	}
-	for _, s := range mine.Spaces() {
-		b.space(s, box)
+	for _, s := range source.Spaces() {
+		b.mergeNewSpace(s, box)
 	}
-	if shares {
-		b.removeLast()
+	if supportsSharing {
+		b.deferAccountRemovals()
 	}
-	if b.alone {
-		b.settings(box)
+	if b.autonomous {
+		b.mergeBoxSettings(box)
 	}
 	if b.fork != nil && len(b.commands) == 0 { // a box comes after its keeper, and before its replicas
-		b.boxes()
+		b.mergeRosterChange()
 	}
 	if b.fork != nil && len(b.commands) == 0 {
-		b.numbers()
+		b.mergeReplicaIDs()
 	}
 	return b.commands
 }
 
-// branch is one comparison.
-type branch struct {
-	mine, theirs View
-	box          ident.BoxID
-	fork         *fork // nil unless they parted within an era
-	since        int64 // when they parted, Unix milliseconds
-	alone        bool  // mine went on by itself
-	commands     []Command
+// branchDiff is one comparison.
+type branchDiff struct {
+	source, target View
+	box            ident.BoxID
+	fork           *forkPoint // nil unless they parted within an era
+	divergedAt     int64      // when they parted, Unix milliseconds
+	autonomous     bool       // mine went on by itself
+	commands       []Command
 }
 
-func (b *branch) add(c Command) { b.commands = append(b.commands, c) }
+func (b *branchDiff) add(c Command) { b.commands = append(b.commands, c) }
 
-// removeLast has accounts removed only when their heirs are home.
-func (b *branch) removeLast() {
+// deferAccountRemovals has accounts removed only when their heirs are home.
+func (b *branchDiff) deferAccountRemovals() {
 	rest := slices.DeleteFunc(slices.Clone(b.commands), func(c Command) bool { return c.RemoveAccount != nil })
 	if len(rest) > 0 {
 		b.commands = rest
 	}
 }
 
-// lacks reports whether theirs has never had a space.
-func (b *branch) lacks(id ident.ShardID) bool {
-	return !b.theirs.has(spaceKey(id)) && !b.theirs.Removed(id)
+// targetLacksSpace reports whether theirs has never had a space.
+func (b *branchDiff) targetLacksSpace(id ident.ShardID) bool {
+	return !b.target.has(spaceKey(id)) && !b.target.IsSpacePurged(id)
 }
 
-// bare is a space without all that level 1 does not read.
-func bare(s Space) *NewSpace {
-	s.Members, s.Ended, s.Site, s.Listed = nil, 0, nil, false
-	return &NewSpace{Space: s}
+// level1SpaceSpec is a space without all that level 1 does not read.
+func level1SpaceSpec(s Space) *SpaceSpec {
+	s.Members, s.DeletedAt, s.Site, s.IsSharedFolder = nil, 0, nil, false
+	return &SpaceSpec{Space: s}
 }
 
-// takenOver is when a side went on alone, by the clock of whoever said so; late in the future if it never did.
-func takenOver(side, other View) (at int64, ok bool) {
-	for _, c := range side.Changes(uint64(roster.Common(side.Roster(), other.Roster())), 1) {
-		if body, err := c.RefoundBody(); err == nil {
+// takeoverTime is when a side went on alone, by the clock of whoever said so; late in the future if it never did.
+func takeoverTime(side, other View) (at int64, ok bool) {
+	for _, c := range side.RosterChanges(uint64(roster.CommonPrefixLen(side.Roster(), other.Roster())), 1) {
+		if body, err := c.BreakawayBody(); err == nil {
 			return body.Time, true
 		}
 		if body, err := c.TakeoverBody(); err == nil {
@@ -102,112 +102,112 @@ func takenOver(side, other View) (at int64, ok bool) {
 	return 1 << 62, false
 }
 
-func (b *branch) account(a Account) {
-	t, known := b.theirs.Account(a.ID)
+func (b *branchDiff) mergeAccount(a Account) {
+	t, known := b.target.Account(a.ID)
 	switch {
 	case !known && !a.Removed:
-		b.newAccount(a)
+		b.mergeNewAccount(a)
 	case !known || t.Removed:
 	case a.Removed:
-		if _, keeps := b.theirs.Roster().KeeperKey(a.ID); !keeps {
-			b.add(Command{RemoveAccount: &RemoveAccount{ID: a.ID, If: t.Version}})
+		if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper {
+			b.add(Command{RemoveAccount: &RemoveAccount{ID: a.ID, IfVersion: t.Version}})
 		}
 	default:
-		b.secrets(a, t)
-		b.devices(a, t)
+		b.mergePassword(a, t)
+		b.mergeAppPasswords(a, t)
 	}
 }
 
-func (b *branch) newAccount(a Account) {
+func (b *branchDiff) mergeNewAccount(a Account) {
 	put := &PutAccount{Account: a}
-	put.Account.Name = b.freeName(a.Name, func(name string) bool { _, taken := b.theirs.AccountByName(name); return taken })
-	if s, ok := b.mine.Space(a.Space); ok && s.Owner == a.ID && b.lacks(s.ID) {
-		put.Space = bare(s)
-		put.Space.Space.Name = b.freeSpaceName(put.Account.Name)
+	put.Account.Name = b.uniqueName(a.Name, func(name string) bool { _, taken := b.target.AccountByName(name); return taken })
+	if s, ok := b.source.Space(a.Space); ok && s.Owner == a.ID && b.targetLacksSpace(s.ID) {
+		put.Space = level1SpaceSpec(s)
+		put.Space.Space.Name = b.uniqueSpaceName(put.Account.Name)
 	} else {
 		put.Account.Space = 0
 	}
 	b.add(Command{PutAccount: put})
 }
 
-// secrets brings a password that was changed on the branch, if it was changed more
+// mergePassword brings a password that was changed on the branch, if it was changed more
 // often there. A key that the roster knows a keeper by stays.
-func (b *branch) secrets(a, t Account) {
-	if a.Epoch <= t.Epoch {
+func (b *branchDiff) mergePassword(a, t Account) {
+	if a.SessionEpoch <= t.SessionEpoch {
 		return
 	}
 	next := t
-	next.Password, next.Epoch, next.FullName = a.Password, a.Epoch, a.FullName
+	next.Password, next.SessionEpoch, next.FullName = a.Password, a.SessionEpoch, a.FullName
 	next.SealedKey = nil // the other password opens it
-	if _, keeps := b.theirs.Roster().KeeperKey(a.ID); !keeps || a.KeeperKey.Equal(t.KeeperKey) {
+	if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper || a.KeeperKey.Equal(t.KeeperKey) {
 		next.KeeperKey, next.SealedKey = a.KeeperKey, a.SealedKey
 	}
-	b.add(Command{PutAccount: &PutAccount{Account: next, If: t.Version}})
+	b.add(Command{PutAccount: &PutAccount{Account: next, IfVersion: t.Version}})
 }
 
-func (b *branch) devices(a, t Account) {
-	made, ended := b.deviceTimes(a, t)
-	for _, d := range a.Devices {
-		if t.device(d.ID) < 0 && d.Created > made {
-			b.add(Command{AddDevice: &AddDevice{Account: a.ID, Device: d}})
+func (b *branchDiff) mergeAppPasswords(a, t Account) {
+	createdAfter, removedUntil := b.appPasswordCutoffs(a, t)
+	for _, d := range a.AppPasswords {
+		if t.appPasswordIndex(d.ID) < 0 && d.Created > createdAfter {
+			b.add(Command{AddAppPassword: &AddAppPassword{Account: a.ID, AppPassword: d}})
 		}
 	}
-	for _, d := range t.Devices {
-		if a.device(d.ID) < 0 && d.Created <= ended {
-			b.add(Command{RemoveDevice: &RemoveDevice{Account: a.ID, Device: d.ID}})
+	for _, d := range t.AppPasswords {
+		if a.appPasswordIndex(d.ID) < 0 && d.Created <= removedUntil {
+			b.add(Command{RemoveAppPassword: &RemoveAppPassword{Account: a.ID, AppPasswordID: d.ID}})
 		}
 	}
 }
 
-// space brings a space; an account's own comes with the account. Where its owner was removed,
+// mergeNewSpace brings a space; an account's own comes with the account. Where its owner was removed,
 // what they wrote stays, as ever: it is their heir's, else the keeper's whose box brings it.
-func (b *branch) space(s Space, box ident.BoxID) {
-	if !b.lacks(s.ID) {
+func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
+	if !b.targetLacksSpace(s.ID) {
 		return
 	}
-	here, _ := b.mine.Account(s.Owner)
-	there, known := b.theirs.Account(s.Owner)
+	sourceOwner, _ := b.source.Account(s.Owner)
+	targetOwner, known := b.target.Account(s.Owner)
 	switch {
-	case !known && !here.Removed:
+	case !known && !sourceOwner.Removed:
 		return // the account comes first
-	case !known, there.Removed:
-		by, _ := b.theirs.Roster().Box(box)
+	case !known, targetOwner.Removed:
+		by, _ := b.target.Roster().Box(box)
 		s.Owner = by.Keeper
-		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { a, _ := b.theirs.Account(m.Account); return a.Removed })
+		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { a, _ := b.target.Account(m.Account); return a.Removed })
 		if heir, ok := s.Heir(); ok {
-			if s.Owner = heir; !b.theirs.stands(heir) {
+			if s.Owner = heir; !b.target.isActiveAccount(heir) {
 				return // that account comes first
 			}
 		}
 	}
-	s.Name = b.freeSpaceName(s.Name)
-	made := bare(s) // the rest follows with its trails
-	made.Space.Listed = s.Listed && b.theirs.Level() >= 2
-	b.add(Command{CreateSpace: made})
+	s.Name = b.uniqueSpaceName(s.Name)
+	spec := level1SpaceSpec(s) // the rest follows with its trails
+	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.Level() >= 2
+	b.add(Command{CreateSpace: spec})
 }
 
-func (b *branch) settings(box ident.BoxID) {
-	m, t := b.mine.BoxSettings(box), b.theirs.BoxSettings(box)
-	m.Reads, m.Leaving = t.Reads, t.Leaving
-	if min(b.mine.Level(), b.theirs.Level()) < 2 {
-		m.Refusals, m.Room, m.Hides, m.GivenHolds = t.Refusals, t.Room, t.Hides, t.GivenHolds
+func (b *branchDiff) mergeBoxSettings(box ident.BoxID) {
+	m, t := b.source.BoxSettings(box), b.target.BoxSettings(box)
+	m.SupportedLevel, m.Retiring = t.SupportedLevel, t.Retiring
+	if min(b.source.Level(), b.target.Level()) < 2 {
+		m.EvictionNotices, m.AccountQuotas, m.HiddenSites, m.QuotaConfirmed = t.EvictionNotices, t.AccountQuotas, t.HiddenSites, t.QuotaConfirmed
 	}
-	t.Refusals = m.Refusals // dates that the circle knows stay, whatever is brought
+	t.EvictionNotices = m.EvictionNotices // dates that the circle knows stay, whatever is brought
 	if !reflect.DeepEqual(m, t) {
-		b.add(Command{SetBox: &SetBox{Settings: m}})
+		b.add(Command{SetBoxSettings: &SetBoxSettings{Settings: m}})
 	}
 }
 
-func (b *branch) freeSpaceName(name string) string {
-	return b.freeName(name, func(name string) bool { _, taken := b.theirs.SpaceByName(name); return taken })
+func (b *branchDiff) uniqueSpaceName(name string) string {
+	return b.uniqueName(name, func(name string) bool { _, taken := b.target.SpaceByName(name); return taken })
 }
 
-// freeName is a name, or one with a number behind it that nothing has.
-func (b *branch) freeName(name string, taken func(string) bool) string {
-	try := name
-	for i := 2; taken(try); i++ {
-		end := fmt.Sprint("-", i)
-		try = name[:min(len(name), maxLogin-len(end))] + end
+// uniqueName is a name, or one with a number behind it that nothing has.
+func (b *branchDiff) uniqueName(name string, taken func(string) bool) string {
+	candidate := name
+	for i := 2; taken(candidate); i++ {
+		suffix := fmt.Sprint("-", i)
+		candidate = name[:min(len(name), maxLoginLen-len(suffix))] + suffix
 	}
-	return try
+	return candidate
 }

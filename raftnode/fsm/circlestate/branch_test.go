@@ -6,35 +6,35 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// parts returns the circle as another side has it that hears nothing of this one any more.
-func (c *circle) parts() *circle {
+// fork returns the circle as another side has it that hears nothing of this one any more.
+func (c *testCircle) fork() *testCircle {
 	common := c.state
 	c.state = kv.NewLayer(common)
-	return &circle{t: c.t, m: new(Machine), state: kv.NewLayer(common), index: c.index, now: c.now}
+	return &testCircle{t: c.t, machine: new(StateMachine), state: kv.NewLayer(common), index: c.index, now: c.now}
 }
 
-// merge brings what the branch knows to the circle, by one member, until nothing is left.
-func (c *circle) merge(by member, branch *circle, alone bool) {
+// mergeBranch brings what the branch knows to the circle, by one member, until nothing is left.
+func (c *testCircle) mergeBranch(by testMember, branch *testCircle, autonomous bool) {
 	c.t.Helper()
 	for range 6 {
-		for _, cmd := range Branch(branch.view(), c.view(), by.id(), alone) {
-			made := cmd.CreateSpace
+		for _, cmd := range BranchCommands(branch.view(), c.view(), by.boxID(), autonomous) {
+			spec := cmd.CreateSpace
 			if cmd.PutAccount != nil {
-				made = cmd.PutAccount.Space
+				spec = cmd.PutAccount.Space
 			}
-			if made != nil {
-				made.Replicas = by.space().Replicas
+			if spec != nil {
+				spec.Replicas = by.spaceSpec().Replicas
 			}
-			c.want(Done, by, cmd)
+			c.applyExpect(Done, by, cmd)
 		}
 	}
-	if left := Branch(branch.view(), c.view(), by.id(), alone); len(left) > 0 {
+	if left := BranchCommands(branch.view(), c.view(), by.boxID(), autonomous); len(left) > 0 {
 		c.t.Errorf("%d commands are left after six rounds", len(left))
 	}
 }
 
-func (c *circle) devices(m member) (ids string) {
-	for _, d := range c.account(m.account).Devices {
+func (c *testCircle) appPasswordIDs(m testMember) (ids string) {
+	for _, d := range c.account(m.account).AppPasswords {
 		ids += d.ID
 	}
 	return ids
@@ -42,43 +42,43 @@ func (c *circle) devices(m member) (ids string) {
 
 // One side adds one device password, and ends another. What the other side lacks, it ended only if it
 // decided: it may not have heard of the last things before the line was cut.
-func TestDevicesOfABranch(t *testing.T) {
+func TestBranchCommands_MergeAppPasswords(t *testing.T) {
 	for _, tt := range []struct {
-		name            string
-		alone, tookOver bool
-		hears           bool // of all that was decided before the line was cut
-		added, ended    string
-		want            string
+		name                 string
+		autonomous, tookOver bool
+		upToDate             bool // of all that was decided before the line was cut
+		added, removed       string
+		want                 string
 	}{
-		{name: "only followed", want: "ae", hears: true},
+		{name: "only followed", want: "ae", upToDate: true},
 		{name: "only followed, and missed the last", want: "ae"},
-		{name: "voted alone", alone: true, hears: true, added: "n", ended: "a", want: "en"},
-		{name: "took over", tookOver: true, hears: true, added: "n", ended: "a", want: "en"},
+		{name: "voted alone", autonomous: true, upToDate: true, added: "n", removed: "a", want: "en"},
+		{name: "took over", tookOver: true, upToDate: true, added: "n", removed: "a", want: "en"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c, m := founded(t, 2)
+			c, m := newCircleWithMembers(t, 2)
 			add := func(d string) Command {
-				return Command{AddDevice: &AddDevice{m[0].account, Device{ID: d, Name: "Phone", Record: []byte(d)}}}
+				return Command{AddAppPassword: &AddAppPassword{m[0].account, AppPassword{ID: d, Name: "Phone", PasswordRecord: []byte(d)}}}
 			}
-			branch := c.parts()
-			c.want(Done, m[0], add("a"))
-			if tt.hears {
-				branch = c.parts()
+			branch := c.fork()
+			c.applyExpect(Done, m[0], add("a"))
+			if tt.upToDate {
+				branch = c.fork()
 			}
 			if tt.tookOver {
-				branch.want(Done, m[1], branch.takeover(m[1], 100, m[0]))
+				branch.applyExpect(Done, m[1], branch.takeoverCommand(m[1], 100, m[0]))
 			}
-			c.want(Done, m[0], c.takeover(m[0], 200, m[1]))
-			c.want(Done, m[0], add("e"))
+			c.applyExpect(Done, m[0], c.takeoverCommand(m[0], 200, m[1]))
+			c.applyExpect(Done, m[0], add("e"))
 			branch.now = c.now
 			if tt.added != "" {
-				branch.want(Done, m[1], add(tt.added))
+				branch.applyExpect(Done, m[1], add(tt.added))
 			}
-			if tt.ended != "" {
-				branch.want(Done, m[1], Command{RemoveDevice: &RemoveDevice{m[0].account, tt.ended}})
+			if tt.removed != "" {
+				branch.applyExpect(Done, m[1], Command{RemoveAppPassword: &RemoveAppPassword{m[0].account, tt.removed}})
 			}
-			c.merge(m[0], branch, tt.alone)
-			if got := c.devices(m[0]); got != tt.want {
+			c.mergeBranch(m[0], branch, tt.autonomous)
+			if got := c.appPasswordIDs(m[0]); got != tt.want {
 				t.Errorf("devices %q, want %q", got, tt.want)
 			}
 		})

@@ -23,11 +23,11 @@ type Takeover struct {
 // An empty ID stands for a voter whose box has replaced it with a newer replica. Every
 // release counts that as out of the circle.
 type BeginEra struct {
-	Shard   ident.ShardID   `cbor:"1,keyasint"`
-	If      uint64          `cbor:"2,keyasint"` // Placement.Version
-	Box     ident.BoxID     `cbor:"3,keyasint"`
-	Replica ident.ReplicaID `cbor:"4,keyasint"` // its new number, at least Placement.Next
-	Voters  []ident.BoxID   `cbor:"5,keyasint"`
+	Shard     ident.ShardID   `cbor:"1,keyasint"`
+	IfVersion uint64          `cbor:"2,keyasint"` // Placement.Version
+	Box       ident.BoxID     `cbor:"3,keyasint"`
+	Replica   ident.ReplicaID `cbor:"4,keyasint"` // its new number, at least Placement.NextReplicaID
+	Voters    []ident.BoxID   `cbor:"5,keyasint"`
 }
 
 func (k *Takeover) check() error {
@@ -41,70 +41,70 @@ func (b *BeginEra) check() error {
 	if b.Shard == ident.CircleShard || len(b.Voters) == 0 || len(b.Voters) > placement.MaxReplicas {
 		return errors.New("an era of no space, or of no voters")
 	}
-	return placement.Check([]placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}}, b.Replica+1)
+	return placement.ValidateReplicas([]placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}}, b.Replica+1)
 }
 
-func (k *Takeover) apply(t *txn) Code {
+func (k *Takeover) apply(t *txn) ResultCode {
 	body, err := k.Change.TakeoverBody()
-	if err != nil || body.Box != t.cmd.By {
-		return Refused
+	if err != nil || body.Box != t.cmd.Proposer {
+		return Rejected
 	}
 	p, ok := t.Placement(ident.CircleShard)
-	if !ok || k.Replica < p.Next {
+	if !ok || k.Replica < p.NextReplicaID {
 		return Invalid // Invariant: a replica ID never names another replica.
 	}
-	if code := t.extend(k.Change); code != Done {
+	if code := t.appendToRoster(k.Change); code != Done {
 		return code
 	}
-	t.dropPetitions()
+	t.dropObsoletePetitions()
 	return t.beginCircleEra(body.Box, k.Replica)
 }
 
 // beginCircleEra makes one box the only voter of the circle shard, and gives the other members the numbers after its own.
-func (t *txn) beginCircleEra(box ident.BoxID, id ident.ReplicaID) Code {
+func (t *txn) beginCircleEra(box ident.BoxID, id ident.ReplicaID) ResultCode {
 	first := placement.Replica{ID: id, Box: box, Role: placement.Voter}
-	next := Placement{Replicas: []placement.Replica{first}, Next: id + 1, Era: t.roster.Era(), Begins: id}
+	next := Placement{Replicas: []placement.Replica{first}, NextReplicaID: id + 1, Era: t.roster.Era(), EraFirstReplica: id}
 	for _, b := range t.roster.Members() {
 		if b.ID != box {
-			next.Replicas = append(next.Replicas, placement.Replica{ID: next.Next, Box: b.ID, Role: placement.Learner})
-			next.Next++
+			next.Replicas = append(next.Replicas, placement.Replica{ID: next.NextReplicaID, Box: b.ID, Role: placement.Learner})
+			next.NextReplicaID++
 		}
 	}
-	if placement.Check(next.Replicas, next.Next) != nil {
-		return Full
+	if placement.ValidateReplicas(next.Replicas, next.NextReplicaID) != nil {
+		return LimitReached
 	}
-	t.replica = id
+	t.assignedReplica = id
 	t.putPlacement(ident.CircleShard, next)
 	return Done
 }
 
-func (b *BeginEra) apply(t *txn) Code {
+func (b *BeginEra) apply(t *txn) ResultCode {
 	p, ok := t.Placement(b.Shard)
 	switch {
 	case !ok:
-		return Missing
-	case p.Version != b.If:
-		return Changed
-	case b.Replica < p.Next:
+		return NotFound
+	case p.Version != b.IfVersion:
+		return VersionConflict
+	case b.Replica < p.NextReplicaID:
 		return Invalid // Invariant: a replica ID never names another replica.
-	case !t.active(b.Box):
-		return Stranger
-	case p.Loss == nil && !t.mostAreOut(b.Shard, b.Voters):
-		return Refused // they may go on, or may have gone on
+	case !t.isActiveBox(b.Box):
+		return InactiveBox
+	case p.Lost == nil && !t.hasLostQuorum(b.Shard, b.Voters):
+		return Rejected // they may go on, or may have gone on
 	}
 	t.putPlacement(b.Shard, Placement{
-		Replicas: []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}},
-		Next:     b.Replica + 1, Era: p.Era + 1, Begins: b.Replica, Anew: p.Anew,
+		Replicas:      []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}},
+		NextReplicaID: b.Replica + 1, Era: p.Era + 1, EraFirstReplica: b.Replica, LastResetEra: p.LastResetEra,
 	})
 	s, _ := t.Space(b.Shard)
 	box, _ := t.roster.Box(b.Box)
-	t.note(Entry{What: "space-goes-on", About: map[string]string{"space": s.Name, "box": box.Name}})
+	t.logEvent(Event{Type: "space-goes-on", Attrs: map[string]string{"space": s.Name, "box": box.Name}})
 	return Done
 }
 
-// mostAreOut reports whether so many of the voters are out of the circle that the
+// hasLostQuorum reports whether so many of the voters are out of the circle that the
 // others are no majority. Of one that came back by a marriage the proposer knows whether its replica did.
-func (t *txn) mostAreOut(space ident.ShardID, voters []ident.BoxID) bool {
-	left := slices.DeleteFunc(slices.Clone(voters), func(b ident.BoxID) bool { return !t.active(b) || t.Before(space, b) != 0 })
-	return len(left) <= len(voters)/2
+func (t *txn) hasLostQuorum(space ident.ShardID, voters []ident.BoxID) bool {
+	remaining := slices.DeleteFunc(slices.Clone(voters), func(b ident.BoxID) bool { return !t.isActiveBox(b) || t.ReplicaIDFloor(space, b) != 0 })
+	return len(remaining) <= len(voters)/2
 }

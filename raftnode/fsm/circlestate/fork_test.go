@@ -2,31 +2,31 @@ package circlestate
 
 import "testing"
 
-func TestSidesThatPartedWithinAnEra(t *testing.T) {
-	for name, tt := range map[string]struct{ theirs, want string }{"one changed the account": {"", "n"}, "both did": {"e", "en"}} {
+func TestBranchCommands_MergeForkWithinEra(t *testing.T) {
+	for name, tt := range map[string]struct{ addedInTarget, want string }{"one changed the account": {"", "n"}, "both did": {"e", "en"}} {
 		t.Run(name, func(t *testing.T) {
-			c, m := founded(t, 2)
+			c, m := newCircleWithMembers(t, 2)
 			add := func(d string) Command {
-				return Command{AddDevice: &AddDevice{m[0].account, Device{ID: d, Name: "Phone", Record: []byte(d)}}}
+				return Command{AddAppPassword: &AddAppPassword{m[0].account, AppPassword{ID: d, Name: "Phone", PasswordRecord: []byte(d)}}}
 			}
-			c.want(Done, m[0], add("a"))
-			c.want(Done, m[0], Command{Diary: &Entry{What: "together"}})
-			branch := c.parts()
+			c.applyExpect(Done, m[0], add("a"))
+			c.applyExpect(Done, m[0], Command{LogEvent: &Event{Type: "together"}})
+			branch := c.fork()
 			c.index += 100 // IDs follow from it
-			c.want(Done, m[0], Command{Diary: &Entry{What: "apart"}})
-			if tt.theirs != "" {
-				c.want(Done, m[0], add(tt.theirs))
+			c.applyExpect(Done, m[0], Command{LogEvent: &Event{Type: "apart"}})
+			if tt.addedInTarget != "" {
+				c.applyExpect(Done, m[0], add(tt.addedInTarget))
 			}
-			if !c.view().Follows(branch.view()) || branch.view().Follows(c.view()) {
+			if !c.view().IsSuccessorOf(branch.view()) || branch.view().IsSuccessorOf(c.view()) {
 				t.Error("a side that only lags is not seen to")
 			}
-			branch.want(Done, m[1], add("n"))
-			branch.want(Done, m[1], Command{RemoveDevice: &RemoveDevice{m[0].account, "a"}})
-			if c.view().Follows(branch.view()) {
+			branch.applyExpect(Done, m[1], add("n"))
+			branch.applyExpect(Done, m[1], Command{RemoveAppPassword: &RemoveAppPassword{m[0].account, "a"}})
+			if c.view().IsSuccessorOf(branch.view()) {
 				t.Error("not seen to have parted")
 			}
-			if c.merge(m[1], branch, false); c.devices(m[0]) != tt.want {
-				t.Errorf("devices %q, want %q", c.devices(m[0]), tt.want)
+			if c.mergeBranch(m[1], branch, false); c.appPasswordIDs(m[0]) != tt.want {
+				t.Errorf("devices %q, want %q", c.appPasswordIDs(m[0]), tt.want)
 			}
 		})
 	}

@@ -7,226 +7,226 @@ import (
 	"redhen/provision/roster"
 )
 
-// keepers returns a circle of level 2 with n keepers and a guest, who all have their keys.
-func keepers(t *testing.T, n int) (c *circle, m []member, guest member) {
-	c, m = founded(t, n)
+// newCircleWithKeepers returns a circle of level 2 with n keepers and a guest, who all have their keys.
+func newCircleWithKeepers(t *testing.T, n int) (c *testCircle, m []testMember, guest testMember) {
+	c, m = newCircleWithMembers(t, n)
 	for _, k := range m {
-		c.want(Done, k, Command{SetBox: &SetBox{Settings: BoxSettings{Reads: 2}}})
+		c.applyExpect(Done, k, Command{SetBoxSettings: &SetBoxSettings{Settings: BoxSettings{SupportedLevel: 2}}})
 		c.editAccount(k, func(a *Account) { a.SealedKey = []byte("old") })
 	}
-	guest = newMember(t, 9)
-	a := guest.person()
+	guest = newTestMember(t, 9)
+	a := guest.newAccount()
 	a.Space, a.SealedKey = 0, []byte("old")
-	c.want(Done, m[0], Command{PutAccount: &PutAccount{Account: a}})
+	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{Account: a}})
 	return c, m, guest
 }
 
-func (c *circle) editAccount(m member, edit func(*Account)) {
+func (c *testCircle) editAccount(m testMember, edit func(*Account)) {
 	c.t.Helper()
 	a := c.account(m.account)
 	edit(&a)
-	c.want(Done, m, Command{PutAccount: &PutAccount{Account: a, If: a.Version}})
+	c.applyExpect(Done, m, Command{PutAccount: &PutAccount{Account: a, IfVersion: a.Version}})
 }
 
-func (c *circle) handing(from, to member) roster.KeeperBody {
+func (c *testCircle) handoverBody(from, to testMember) roster.KeeperChangeBody {
 	r := c.view().Roster()
-	box, _ := r.Box(from.id())
-	return roster.KeeperBody{Circle: r.Circle(), Box: box.ID, Rev: box.KeeperRev(), Keeper: to.account, KeeperKey: to.keeper.Public(), Time: c.now}
+	box, _ := r.Box(from.boxID())
+	return roster.KeeperChangeBody{Circle: r.Circle(), Box: box.ID, Rev: box.KeeperRev(), Keeper: to.account, KeeperKey: to.keeper.Public(), Time: c.now}
 }
 
-func (c *circle) parting(m member, own bool, by ident.Key) roster.Change {
+func (c *testCircle) splitChange(m testMember, own bool, by ident.Key) roster.Change {
 	r := c.view().Roster()
-	box, _ := r.Box(m.id())
-	return roster.NewPart(roster.PartBody{Circle: r.Circle(), Boxes: []roster.Lost{{Box: box.ID, Rev: box.Rev}}, Own: own}, by)
+	box, _ := r.Box(m.boxID())
+	return roster.NewSplit(roster.SplitBody{Circle: r.Circle(), Boxes: []roster.BoxRevision{{Box: box.ID, Rev: box.Rev}}, Voluntary: own}, by)
 }
 
-func signing(c roster.Change) Command { return Command{Petition: &SignPetition{Change: c}} }
-func atOnce(c roster.Change) Command  { return Command{Roster: &RosterChange{Change: c}} }
+func petitionCommand(c roster.Change) Command { return Command{SignPetition: &SignPetition{Change: c}} }
+func rosterCommand(c roster.Change) Command   { return Command{RosterChange: &RosterChange{Change: c}} }
 
-// endsWith wants a last row in the diary, and so many petitions.
-func (c *circle) endsWith(what string, petitions int) {
+// wantLastEvent wants a last row in the diary, and so many petitions.
+func (c *testCircle) wantLastEvent(eventType string, petitions int) {
 	c.t.Helper()
 	v := c.view()
-	if got := v.Diary(1)[0]; got.What != what || len(v.Petitions()) != petitions || int(v.readMeta().Petitions) != petitions {
-		c.t.Fatalf("got %+v and %d petitions, want %s and %d", got, len(v.Petitions()), what, petitions)
+	if got := v.Events(1)[0]; got.Type != eventType || len(v.Petitions()) != petitions || int(v.readMeta().PetitionCount) != petitions {
+		c.t.Fatalf("got %+v and %d petitions, want %s and %d", got, len(v.Petitions()), eventType, petitions)
 	}
 }
 
-func TestNewKindsAreRefusedAtTheFirstLevelAsUnknownOnesAre(t *testing.T) {
-	c, m := founded(t, 2)
-	part := c.parting(m[1], true, m[1].keeper)
-	for kind := roster.Hand; kind <= roster.Refound+1; kind++ {
+func TestLevel1_RejectsNewRosterKindsAsUnknown(t *testing.T) {
+	c, m := newCircleWithMembers(t, 2)
+	part := c.splitChange(m[1], true, m[1].keeper)
+	for kind := roster.KindHandover; kind <= roster.KindBreakaway+1; kind++ {
 		part.Kind = kind
-		c.want(Refused, m[0], atOnce(part))
-		c.want(Invalid, m[0], signing(part))
-		c.want(Refused, m[0], Command{Admit: &Admit{Change: part}})
+		c.applyExpect(Rejected, m[0], rosterCommand(part))
+		c.applyExpect(Invalid, m[0], petitionCommand(part))
+		c.applyExpect(Rejected, m[0], Command{AdmitBox: &AdmitBox{Change: part}})
 	}
-	c.want(TooNew, m[0], Command{DropPetition: &DropPetition{Account: m[0].account}})
-	c.want(TooNew, m[0], c.reset(m[0], ""))
+	c.applyExpect(CircleLevelTooLow, m[0], Command{DropPetition: &DropPetition{Account: m[0].account}})
+	c.applyExpect(CircleLevelTooLow, m[0], c.resetPasswordCommand(m[0], ""))
 }
 
-func TestABoxIsHandedToAnAccountUnderItsOwnKey(t *testing.T) {
-	c, m, guest := keepers(t, 3)
-	stranger, forged := newMember(t, 8), guest
+func TestHandover_RequiresRecipientsOwnKey(t *testing.T) {
+	c, m, guest := newCircleWithKeepers(t, 3)
+	stranger, forged := newTestMember(t, 8), guest
 	forged.keeper = stranger.keeper
 	c.editAccount(m[2], func(a *Account) { a.SealedKey = nil })
-	for i, to := range []member{stranger, forged, m[2]} {
-		want := []Code{Missing, Refused, Refused}[i]
-		c.want(want, m[0], signing(roster.NewHand(c.handing(m[0], to), m[0].keeper)))
-		c.want(want, m[0], atOnce(roster.NewHand(c.handing(m[0], to), m[0].keeper, to.keeper)))
+	for i, to := range []testMember{stranger, forged, m[2]} {
+		want := []ResultCode{NotFound, Rejected, Rejected}[i]
+		c.applyExpect(want, m[0], petitionCommand(roster.NewHandover(c.handoverBody(m[0], to), m[0].keeper)))
+		c.applyExpect(want, m[0], rosterCommand(roster.NewHandover(c.handoverBody(m[0], to), m[0].keeper, to.keeper)))
 	}
-	body := c.handing(m[0], guest)
-	offer := roster.NewHand(body, m[0].keeper)
-	c.want(Waiting, m[0], signing(offer))
-	c.want(NotYours, m[1], Command{DropPetition: &DropPetition{petitionID(offer), m[1].account}})
-	c.want(Done, m[0], Command{DropPetition: &DropPetition{petitionID(offer), m[0].account}})
-	c.want(Waiting, m[1], signing(roster.NewHand(body, guest.keeper)))
-	c.want(Waiting, m[1], signing(c.gone(m[0], m[1])))
-	c.want(Done, m[0], signing(offer))
-	c.endsWith("box-handed-on", 1) // what was said of the box still stands
-	c.want(Keeps, m[0], Command{RemoveAccount: &RemoveAccount{guest.account, c.account(guest.account).Version}})
+	body := c.handoverBody(m[0], guest)
+	offer := roster.NewHandover(body, m[0].keeper)
+	c.applyExpect(PetitionPending, m[0], petitionCommand(offer))
+	c.applyExpect(NotAuthorized, m[1], Command{DropPetition: &DropPetition{petitionID(offer), m[1].account}})
+	c.applyExpect(Done, m[0], Command{DropPetition: &DropPetition{petitionID(offer), m[0].account}})
+	c.applyExpect(PetitionPending, m[1], petitionCommand(roster.NewHandover(body, guest.keeper)))
+	c.applyExpect(PetitionPending, m[1], petitionCommand(c.lostBoxChange(m[0], m[1])))
+	c.applyExpect(Done, m[0], petitionCommand(offer))
+	c.wantLastEvent("box-handed-on", 1) // what was said of the box still stands
+	c.applyExpect(StillKeeper, m[0], Command{RemoveAccount: &RemoveAccount{guest.account, c.account(guest.account).Version}})
 }
 
-func (c *circle) reset(m member, helper ident.AccountID) Command {
-	return Command{ResetKeeper: &ResetKeeper{
-		Account: m.account, If: c.account(m.account).Version, Password: []byte{byte(c.index)},
+func (c *testCircle) resetPasswordCommand(m testMember, helper ident.AccountID) Command {
+	return Command{ResetKeeperPassword: &ResetKeeperPassword{
+		Account: m.account, IfVersion: c.account(m.account).Version, Password: []byte{byte(c.index)},
 		Key: m.keeper.Public(), SealedKey: []byte("new"), Helper: helper,
 	}}
 }
 
-func TestWhoeverHelpedToAPasswordDoesNotVouchForIt(t *testing.T) {
-	c, m, guest := keepers(t, 3)
+func TestRekey_HelperCannotVouch(t *testing.T) {
+	c, m, guest := newCircleWithKeepers(t, 3)
 	a := m[0]
-	a.keeper = newMember(t, 8).keeper
-	rekey := func(helper ident.AccountID, witness member) Command {
-		body := c.handing(a, a)
-		body.Helper = helper
-		return signing(roster.NewRekey(body, a.box, a.keeper, witness.keeper))
+	a.keeper = newTestMember(t, 8).keeper
+	rekey := func(helper ident.AccountID, witness testMember) Command {
+		body := c.handoverBody(a, a)
+		body.ResetHelper = helper
+		return petitionCommand(roster.NewRekey(body, a.box, a.keeper, witness.keeper))
 	}
-	c.want(Missing, a, rekey("", m[1]))
-	c.want(Missing, a, c.reset(guest, m[1].account))
-	c.want(NotYours, a, c.reset(a, guest.account))
-	c.want(NotYours, a, c.reset(a, a.account))
+	c.applyExpect(NotFound, a, rekey("", m[1]))
+	c.applyExpect(NotFound, a, c.resetPasswordCommand(guest, m[1].account))
+	c.applyExpect(NotAuthorized, a, c.resetPasswordCommand(a, guest.account))
+	c.applyExpect(NotAuthorized, a, c.resetPasswordCommand(a, a.account))
 	for _, tt := range []struct {
-		at          member
+		at          testMember
 		named, want ident.AccountID
 	}{{a, "", ""}, {m[2], "", m[2].account}, {a, m[1].account, m[1].account}, {a, a.account, m[1].account}} {
-		cmd := c.reset(a, tt.named)
-		c.want(Done, tt.at, cmd)
-		c.want(Changed, tt.at, cmd)
-		if got, ok := c.view().NextKey(a.account); !ok || got.Helper != tt.want {
+		cmd := c.resetPasswordCommand(a, tt.named)
+		c.applyExpect(Done, tt.at, cmd)
+		c.applyExpect(VersionConflict, tt.at, cmd)
+		if got, ok := c.view().PendingKeeperKey(a.account); !ok || got.Helper != tt.want {
 			t.Errorf("at %s with %q: got helper %q, want %q", tt.at.name, tt.named, got.Helper, tt.want)
 		}
 	}
-	c.want(NotYours, a, c.reset(m[2], a.account))
+	c.applyExpect(NotAuthorized, a, c.resetPasswordCommand(m[2], a.account))
 	c.editAccount(a, func(a *Account) { a.Password = []byte("by another way") })
-	c.want(Missing, a, rekey(m[1].account, m[2]))
+	c.applyExpect(NotFound, a, rekey(m[1].account, m[2]))
 
-	c.want(Done, a, c.reset(a, m[1].account))
-	c.want(Refused, a, rekey("", m[1]))
-	c.want(Waiting, a, rekey(m[1].account, m[1]))
-	c.want(Done, a, rekey(m[1].account, m[2]))
-	c.endsWith("box-rekeyed", 0)
-	_, waits := c.view().NextKey(a.account)
-	if got := c.account(a.account); !got.KeeperKey.Equal(a.keeper.Public()) || string(got.SealedKey) != "new" || got.Epoch != 5 || waits {
+	c.applyExpect(Done, a, c.resetPasswordCommand(a, m[1].account))
+	c.applyExpect(Rejected, a, rekey("", m[1]))
+	c.applyExpect(PetitionPending, a, rekey(m[1].account, m[1]))
+	c.applyExpect(Done, a, rekey(m[1].account, m[2]))
+	c.wantLastEvent("box-rekeyed", 0)
+	_, waits := c.view().PendingKeeperKey(a.account)
+	if got := c.account(a.account); !got.KeeperKey.Equal(a.keeper.Public()) || string(got.SealedKey) != "new" || got.SessionEpoch != 5 || waits {
 		t.Errorf("got %+v; a key waits: %t", got, waits)
 	}
-	c.want(Refused, a, atOnce(c.gone(m[2], m[0], m[1])))
-	c.want(Done, a, atOnce(c.gone(m[2], a, m[1])))
+	c.applyExpect(Rejected, a, rosterCommand(c.lostBoxChange(m[2], m[0], m[1])))
+	c.applyExpect(Done, a, rosterCommand(c.lostBoxChange(m[2], a, m[1])))
 }
 
-func TestAnHeirWaitsThirtyDaysInWhichALogInEndsIt(t *testing.T) {
-	c, m, heir := keepers(t, 3)
-	body := c.handing(m[0], heir)
+func TestInheritance_WaitsThirtyDaysAndLoginCancelsIt(t *testing.T) {
+	c, m, heir := newCircleWithKeepers(t, 3)
+	body := c.handoverBody(m[0], heir)
 	all := roster.NewInherit(body, heir.keeper, m[1].keeper, m[2].keeper)
-	c.want(Invalid, m[1], atOnce(all))
+	c.applyExpect(Invalid, m[1], rosterCommand(all))
 	c.now = 0 // a box without a clock
-	c.want(Waiting, m[1], signing(all))
-	c.now = body.Time + InheritAfter - 10
-	c.want(Waiting, m[1], signing(all))
-	c.endsWith("heir-named", 1)
-	c.want(Done, m[2], Alive(m[1].account))
-	c.endsWith("heir-named", 1)
-	late := c.waited()
-	c.want(Done, m[2], Alive(m[0].account))
-	c.endsWith("heir-dropped", 0)
-	c.want(Missing, m[1], late) // by a box that had not heard of it
+	c.applyExpect(PetitionPending, m[1], petitionCommand(all))
+	c.now = body.Time + InheritanceDelay - 10
+	c.applyExpect(PetitionPending, m[1], petitionCommand(all))
+	c.wantLastEvent("heir-named", 1)
+	c.applyExpect(Done, m[2], NewAliveCommand(m[1].account))
+	c.wantLastEvent("heir-named", 1)
+	late := c.completeInheritanceCommand()
+	c.applyExpect(Done, m[2], NewAliveCommand(m[0].account))
+	c.wantLastEvent("heir-dropped", 0)
+	c.applyExpect(NotFound, m[1], late) // by a box that had not heard of it
 
-	c.want(Waiting, m[1], signing(roster.NewInherit(body, heir.keeper)))
-	c.now += InheritAfter
-	c.want(Waiting, m[1], signing(all)) // the days count from here
-	c.now += InheritAfter - 2
-	c.want(Waiting, m[1], c.waited())
-	c.want(Waiting, m[0], c.waited())   // by a clock in the heir's hands
-	c.want(Waiting, m[1], signing(all)) // a date alone may be wrong
-	c.want(Done, m[1], c.waited())
-	c.endsWith("box-inherited", 0)
+	c.applyExpect(PetitionPending, m[1], petitionCommand(roster.NewInherit(body, heir.keeper)))
+	c.now += InheritanceDelay
+	c.applyExpect(PetitionPending, m[1], petitionCommand(all)) // the days count from here
+	c.now += InheritanceDelay - 2
+	c.applyExpect(PetitionPending, m[1], c.completeInheritanceCommand())
+	c.applyExpect(PetitionPending, m[0], c.completeInheritanceCommand()) // by a clock in the heir's hands
+	c.applyExpect(PetitionPending, m[1], petitionCommand(all))           // a date alone may be wrong
+	c.applyExpect(Done, m[1], c.completeInheritanceCommand())
+	c.wantLastEvent("box-inherited", 0)
 }
 
-func TestTheOnlyBoxCountsTheDaysItself(t *testing.T) {
-	c, m, heir := keepers(t, 1)
-	claim := signing(roster.NewInherit(c.handing(m[0], heir), heir.keeper))
-	c.want(Waiting, m[0], claim)
-	c.now += InheritAfter
-	c.want(Done, m[0], c.waited())
+func TestInheritance_SoleBoxTimesTheDelay(t *testing.T) {
+	c, m, heir := newCircleWithKeepers(t, 1)
+	claim := petitionCommand(roster.NewInherit(c.handoverBody(m[0], heir), heir.keeper))
+	c.applyExpect(PetitionPending, m[0], claim)
+	c.now += InheritanceDelay
+	c.applyExpect(Done, m[0], c.completeInheritanceCommand())
 }
 
-func TestClaimsLeaveRoomToSayThatABoxIsGone(t *testing.T) {
-	c, m, heir := keepers(t, 3)
+func TestPetition_ReservesSlotsForLostBoxes(t *testing.T) {
+	c, m, heir := newCircleWithKeepers(t, 3)
 	for range MaxPetitions {
-		c.do(m[0], signing(roster.NewInherit(c.handing(m[0], heir), heir.keeper)))
+		c.apply(m[0], petitionCommand(roster.NewInherit(c.handoverBody(m[0], heir), heir.keeper)))
 	}
-	c.want(Waiting, m[1], signing(c.gone(m[0], m[1])))
+	c.applyExpect(PetitionPending, m[1], petitionCommand(c.lostBoxChange(m[0], m[1])))
 }
 
-func TestAPartingLeavesACircleThatCanDecide(t *testing.T) {
-	c, m, _ := keepers(t, 3)
-	c.want(Votes, m[0], atOnce(c.parting(m[0], true, m[0].keeper))) // the only voter
-	first := c.parting(m[2], false, m[0].keeper)
-	c.want(Waiting, m[0], signing(first))
-	c.want(NotYours, m[2], Command{DropPetition: &DropPetition{petitionID(first), m[2].account}})
-	c.want(Waiting, m[1], signing(c.parting(m[2], false, m[1].keeper))) // for the leader, which knows who votes
-	c.want(Done, m[0], atOnce(c.view().Parts()[0]))
-	c.endsWith("box-parted", 0)
-	c.want(Stranger, m[2], Command{SetBox: &SetBox{}})
+func TestCircleSplit_PreservesQuorum(t *testing.T) {
+	c, m, _ := newCircleWithKeepers(t, 3)
+	c.applyExpect(WouldLoseQuorum, m[0], rosterCommand(c.splitChange(m[0], true, m[0].keeper))) // the only voter
+	first := c.splitChange(m[2], false, m[0].keeper)
+	c.applyExpect(PetitionPending, m[0], petitionCommand(first))
+	c.applyExpect(NotAuthorized, m[2], Command{DropPetition: &DropPetition{petitionID(first), m[2].account}})
+	c.applyExpect(PetitionPending, m[1], petitionCommand(c.splitChange(m[2], false, m[1].keeper))) // for the leader, which knows who votes
+	c.applyExpect(Done, m[0], rosterCommand(c.view().PendingDepartures()[0]))
+	c.wantLastEvent("box-parted", 0)
+	c.applyExpect(InactiveBox, m[2], Command{SetBoxSettings: &SetBoxSettings{}})
 }
 
-// waited is what a box proposes that has counted the days of the one petition.
-func (c *circle) waited() Command {
+// completeInheritanceCommand is what a box proposes that has counted the days of the one petition.
+func (c *testCircle) completeInheritanceCommand() Command {
 	p := c.view().Petitions()[0]
-	return Command{Petition: &SignPetition{Change: p.Change, Waited: p.Due}}
+	return Command{SignPetition: &SignPetition{Change: p.Change, ElapsedDueAt: p.DueAt}}
 }
 
-func TestWhatIsAskedUnderALostKeyEnds(t *testing.T) {
-	c, m, guest := keepers(t, 3)
-	c.want(Waiting, m[0], signing(roster.NewHand(c.handing(m[0], guest), m[0].keeper)))
-	c.editAccount(member{box: m[0].box, account: guest.account}, func(a *Account) { a.Password = []byte("with the old one") })
-	c.endsWith("account-added", 1)
-	c.editAccount(member{box: m[0].box, account: guest.account}, func(a *Account) { a.KeeperKey = newMember(t, 7).keeper.Public() })
-	c.endsWith("account-added", 0)
+func TestPetition_IsDroppedWhenKeyIsLost(t *testing.T) {
+	c, m, guest := newCircleWithKeepers(t, 3)
+	c.applyExpect(PetitionPending, m[0], petitionCommand(roster.NewHandover(c.handoverBody(m[0], guest), m[0].keeper)))
+	c.editAccount(testMember{box: m[0].box, account: guest.account}, func(a *Account) { a.Password = []byte("with the old one") })
+	c.wantLastEvent("account-added", 1)
+	c.editAccount(testMember{box: m[0].box, account: guest.account}, func(a *Account) { a.KeeperKey = newTestMember(t, 7).keeper.Public() })
+	c.wantLastEvent("account-added", 0)
 
 	a := m[0]
-	a.keeper = newMember(t, 8).keeper
-	c.want(Done, a, c.reset(a, ""))
-	ask := roster.NewRekey(c.handing(a, a), a.box, a.keeper)
-	c.want(Waiting, a, signing(ask))
-	c.want(NotYours, a, Command{DropPetition: &DropPetition{petitionID(ask), guest.account}})
-	c.want(Done, a, Command{DropPetition: &DropPetition{petitionID(ask), m[1].account}})
-	c.want(Waiting, a, signing(ask))
-	c.want(Done, a, c.reset(a, m[1].account))
-	c.endsWith("account-added", 0)
+	a.keeper = newTestMember(t, 8).keeper
+	c.applyExpect(Done, a, c.resetPasswordCommand(a, ""))
+	ask := roster.NewRekey(c.handoverBody(a, a), a.box, a.keeper)
+	c.applyExpect(PetitionPending, a, petitionCommand(ask))
+	c.applyExpect(NotAuthorized, a, Command{DropPetition: &DropPetition{petitionID(ask), guest.account}})
+	c.applyExpect(Done, a, Command{DropPetition: &DropPetition{petitionID(ask), m[1].account}})
+	c.applyExpect(PetitionPending, a, petitionCommand(ask))
+	c.applyExpect(Done, a, c.resetPasswordCommand(a, m[1].account))
+	c.wantLastEvent("account-added", 0)
 }
 
-func TestWhoKeepsNoBoxAnyMoreTakesOneUnderTheNextKey(t *testing.T) {
-	c, m, _ := keepers(t, 3)
+func TestHandover_FormerKeeperUsesPendingKey(t *testing.T) {
+	c, m, _ := newCircleWithKeepers(t, 3)
 	a := m[0]
-	a.keeper = newMember(t, 8).keeper
-	c.want(Done, m[1], c.reset(a, m[1].account))
-	c.want(Done, m[1], Command{SetBox: &SetBox{Settings: BoxSettings{Reads: 2, Refuses: []ident.AccountID{a.account}}}})
-	c.want(Refused, m[1], atOnce(roster.NewHand(c.handing(m[1], a), m[1].keeper, a.keeper))) // a way round the box and the witness
-	c.want(Done, m[1], atOnce(c.gone(m[0], m[1], m[2])))
-	c.want(Done, m[1], atOnce(roster.NewHand(c.handing(m[1], a), m[1].keeper, a.keeper)))
-	if v := c.view(); !v.HasWord(a.account) || v.HasWord(m[1].account) || len(v.BoxSettings(m[1].id()).Refuses) > 0 {
-		t.Errorf("got %+v, and %+v", c.account(a.account), v.BoxSettings(m[1].id()))
+	a.keeper = newTestMember(t, 8).keeper
+	c.applyExpect(Done, m[1], c.resetPasswordCommand(a, m[1].account))
+	c.applyExpect(Done, m[1], Command{SetBoxSettings: &SetBoxSettings{Settings: BoxSettings{SupportedLevel: 2, RefusedAccounts: []ident.AccountID{a.account}}}})
+	c.applyExpect(Rejected, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper))) // a way round the box and the witness
+	c.applyExpect(Done, m[1], rosterCommand(c.lostBoxChange(m[0], m[1], m[2])))
+	c.applyExpect(Done, m[1], rosterCommand(roster.NewHandover(c.handoverBody(m[1], a), m[1].keeper, a.keeper)))
+	if v := c.view(); !v.HasKeeperKey(a.account) || v.HasKeeperKey(m[1].account) || len(v.BoxSettings(m[1].boxID()).RefusedAccounts) > 0 {
+		t.Errorf("got %+v, and %+v", c.account(a.account), v.BoxSettings(m[1].boxID()))
 	}
 }

@@ -9,119 +9,121 @@ import (
 )
 
 // Level returns the level of formats that the circle has agreed to, at least 1.
-func (v View) Level() uint64 { return max(v.Formats(), 1) }
+func (v View) Level() uint64 { return max(v.StoredLevel(), 1) }
 
-// Behind returns the active boxes that keep the circle below a level, since they have
+// BoxesBelowLevel returns the active boxes that keep the circle below a level, since they have
 // not said that they read it.
-func (v View) Behind(level uint64) []roster.Box {
+func (v View) BoxesBelowLevel(level uint64) []roster.Box {
 	r := v.Roster()
 	if r == nil || level <= v.Level() {
 		return nil
 	}
-	return slices.DeleteFunc(r.Members(), func(b roster.Box) bool { return v.BoxSettings(b.ID).Reads >= level })
+	return slices.DeleteFunc(r.Members(), func(b roster.Box) bool { return v.BoxSettings(b.ID).SupportedLevel >= level })
 }
 
-// Level returns the level that a box must read to decode the command, by its kind and by
+// RequiredLevel returns the level that a box must read to decode the command, by its kind and by
 // its fields. It must not reach the log of a circle that has a lower one.
-func (c *Command) Level() uint64 {
-	act, _ := c.action()
+func (c *Command) RequiredLevel() uint64 {
+	act, _ := c.payload()
 	switch a := act.(type) {
-	case *Found:
-		return a.Space.level()
-	case *Admit:
-		return max(secondIf(a.Reads != 0), a.Space.level())
+	case *CreateCircle:
+		return a.Space.requiredLevel()
+	case *AdmitBox:
+		return max(level2If(a.SupportedLevel != 0), a.Space.requiredLevel())
 	case *RosterChange:
 		return a.Change.Kind.Level()
 	case *SignPetition:
-		return max(a.Change.Kind.Level(), secondIf(a.Waited != 0))
+		return max(a.Change.Kind.Level(), level2If(a.ElapsedDueAt != 0))
 	case *Takeover:
 		return a.Change.Level()
-	case *Review:
-		return OriginLevel
-	case *ResetKeeper, *DropPetition:
+	case *ReviewCredential:
+		return CredentialOriginLevel
+	case *ResetKeeperPassword, *DropPetition:
 		return 2
-	case *ChooseSide, *AwaitSide:
+	case *ChooseSide, *AdvanceLeaveTimer:
 		return 2
-	case *Engage, *Marry:
+	case *UpdatePendingMerge, *MergeCircle:
 		return 2
-	case *CountNotice, *LoseSpace, *BeginAnew:
+	case *AdvanceNotice, *MarkSpaceLost, *ResetLostSpace:
 		return 2
 	case *PutAccount:
-		return a.Space.level()
+		return a.Space.requiredLevel()
 	case *UseInvite:
-		return a.Space.level()
-	case *NewSpace:
-		return a.level()
-	case *PutSpace:
-		return a.Space.level()
-	case *SetBox:
-		return a.Settings.level()
-	case *SetMember, *SetOwner, *EndSpace, *RemoveSpace, *SetSite, *PutLink, *DropLink, *ReadRefusal:
+		return a.Space.requiredLevel()
+	case *SpaceSpec:
+		return a.requiredLevel()
+	case *UpdateSpace:
+		return a.Space.requiredLevel()
+	case *SetBoxSettings:
+		return a.Settings.requiredLevel()
+	case *SetMember, *SetOwner, *SoftDeleteSpace, *PurgeSpace, *SetSite, *PutLink, *DropLink, *MarkNoticeRead:
 		return 2
 	}
 	return 1
 }
 
-func secondIf(needed bool) uint64 {
+func level2If(needed bool) uint64 {
 	if needed {
 		return 2
 	}
 	return 1
 }
 
-func (s *Space) level() uint64 {
-	return secondIf(s != nil && (len(s.Members) > 0 || s.Ended != 0 || s.Site != nil || s.Listed))
+func (s *Space) requiredLevel() uint64 {
+	return level2If(s != nil && (len(s.Members) > 0 || s.DeletedAt != 0 || s.Site != nil || s.IsSharedFolder))
 }
 
-func (n *NewSpace) level() uint64 {
+func (n *SpaceSpec) requiredLevel() uint64 {
 	if n == nil {
 		return 1
 	}
-	return n.Space.level()
+	return n.Space.requiredLevel()
 }
 
-func (b *BoxSettings) level() uint64 {
-	return secondIf(len(b.Refusals) > 0 || len(b.Room) > 0 || len(b.Hides) > 0 || b.GivenHolds)
+func (b *BoxSettings) requiredLevel() uint64 {
+	return level2If(len(b.EvictionNotices) > 0 || len(b.AccountQuotas) > 0 || len(b.HiddenSites) > 0 || b.QuotaConfirmed)
 }
 
-// admitReads lets no box in that cannot read the circle, and notes what it reads in the
+// admitSupportedLevel lets no box in that cannot read the circle, and notes what it reads in the
 // place of whatever it said before it left.
-func (t *txn) admitReads(box ident.BoxID, reads uint64) Code {
+func (t *txn) admitSupportedLevel(box ident.BoxID, supportedLevel uint64) ResultCode {
 	switch {
 	case t.Level() < 2:
 		return Done
-	case reads < t.Level():
-		return TooOld
+	case supportedLevel < t.Level():
+		return BoxTooOld
 	}
 	s := t.BoxSettings(box)
-	s.Reads = reads
-	t.put(boxKey(box), s)
+	s.SupportedLevel = supportedLevel
+	t.put(boxSettingsKey(box), s)
 	return Done
 }
 
-// Ripe reports whether all active boxes read more than the circle has agreed to, as when
-// the last old one has left. Any SetBox raises the level then.
-func (v View) Ripe() bool { return v.Roster() != nil && len(v.Behind(v.Level()+1)) == 0 }
+// CanRaiseLevel reports whether all active boxes read more than the circle has agreed to, as when
+// the last old one has left. Any SetBoxSettings raises the level then.
+func (v View) CanRaiseLevel() bool {
+	return v.Roster() != nil && len(v.BoxesBelowLevel(v.Level()+1)) == 0
+}
 
-// Doubts returns, for each box that was admitted again at level 1, the command that makes
+// LevelResetCommands returns, for each box that was admitted again at level 1, the command that makes
 // the circle forget what it read before it left: it may have come back with an older
 // program. The box then says it anew. Such a command has its ID from the admission, and
 // is not returned while the circle remembers that ID. Time is the caller's to set.
-func (v View) Doubts() (list []Command) {
+func (v View) LevelResetCommands() (list []Command) {
 	if v.Level() > 1 {
-		return nil // admitReads sees to it
+		return nil // admitSupportedLevel sees to it
 	}
 	r := v.Roster()
-	for _, c := range v.Changes(0, r.Len()) {
+	for _, c := range v.RosterChanges(0, r.Len()) {
 		body, err := c.AdmitBody()
-		if err != nil || body.Rev == 0 || !r.Active(body.Box) {
+		if err != nil || body.Rev == 0 || !r.IsActive(body.Box) {
 			continue
 		}
 		sum := sha256.Sum256(c.Body)
-		if id := [16]byte(sum[:]); !v.has(commandKey(id)) {
+		if id := [16]byte(sum[:]); !v.has(outcomeKey(id)) {
 			s := v.BoxSettings(body.Box)
-			s.Reads = min(s.Reads, 1)
-			list = append(list, Command{ID: id, By: body.Box, SetBox: &SetBox{Settings: s}})
+			s.SupportedLevel = min(s.SupportedLevel, 1)
+			list = append(list, Command{ID: id, Proposer: body.Box, SetBoxSettings: &SetBoxSettings{Settings: s}})
 		}
 	}
 	return list

@@ -6,27 +6,27 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxLinks is how many links one space may have.
-const MaxLinks = 1024
+// MaxLinksPerSpace is how many links one space may have.
+const MaxLinksPerSpace = 1024
 
-// Link lets whoever knows the key behind Hash into a space, or to one thing in it.
-type Link struct {
+// ShareLink lets whoever knows the key behind Hash into a space, or to one thing in it.
+type ShareLink struct {
 	Hash  [32]byte      `cbor:"1,keyasint"`
 	Space ident.ShardID `cbor:"2,keyasint"`
 	// Node is the catalog's NodeID of a file or folder. Zero means the whole space, which
 	// must then be nobody's own.
 	Node [16]byte `cbor:"3,keyasint,omitzero"`
-	// Look: visitors see what is there. Send: they may add. At least one is set.
-	Look bool `cbor:"4,keyasint,omitempty"`
-	Send bool `cbor:"5,keyasint,omitempty"`
-	// Places: photos keep where they were taken.
-	Places bool `cbor:"6,keyasint,omitempty"`
-	// Until is its end in Unix milliseconds; zero means none.
-	Until int64 `cbor:"7,keyasint,omitempty"`
+	// AllowView: visitors see what is there. Send: they may add. At least one is set.
+	AllowView   bool `cbor:"4,keyasint,omitempty"`
+	AllowUpload bool `cbor:"5,keyasint,omitempty"`
+	// KeepGeotags: photos keep where they were taken.
+	KeepGeotags bool `cbor:"6,keyasint,omitempty"`
+	// ExpiresAt is its end in Unix milliseconds; zero means none.
+	ExpiresAt int64 `cbor:"7,keyasint,omitempty"`
 	// Password is a record of appliance/account, empty for none.
 	Password []byte `cbor:"8,keyasint,omitempty"`
-	// By made it, and cared for the space then.
-	By ident.AccountID `cbor:"9,keyasint"`
+	// CreatedBy made it, and cared for the space then.
+	CreatedBy ident.AccountID `cbor:"9,keyasint"`
 	// Created and Version are set by Apply.
 	Created int64  `cbor:"10,keyasint,omitempty"`
 	Version uint64 `cbor:"11,keyasint,omitempty"`
@@ -37,9 +37,9 @@ type Link struct {
 // PutLink makes a link (If zero) or changes the one whose Version is If. Space, Node and
 // By never change.
 type PutLink struct {
-	Link    Link     `cbor:"1,keyasint"`
-	If      uint64   `cbor:"2,keyasint,omitempty"`
-	Brought *Brought `cbor:"3,keyasint,omitempty"`
+	Link          ShareLink      `cbor:"1,keyasint"`
+	IfVersion     uint64         `cbor:"2,keyasint,omitempty"`
+	BranchHistory *BranchHistory `cbor:"3,keyasint,omitempty"`
 }
 
 // DropLink ends a link: its key never opens that space again. That holds also for a link
@@ -49,30 +49,30 @@ type DropLink struct {
 	Hash  [32]byte      `cbor:"2,keyasint"`
 }
 
-// Over reports whether the link's end has come at a time, in Unix milliseconds.
-func (l Link) Over(at int64) bool { return l.Until != 0 && l.Until <= at }
+// IsExpired reports whether the link's end has come at a time, in Unix milliseconds.
+func (l ShareLink) IsExpired(at int64) bool { return l.ExpiresAt != 0 && l.ExpiresAt <= at }
 
-// Link returns a link by the hash of its key, whether it opens or not.
-func (v View) Link(hash [32]byte) (l Link, ok bool) {
+// ShareLink returns a link by the hash of its key, whether it opens or not.
+func (v View) ShareLink(hash [32]byte) (l ShareLink, ok bool) {
 	var space ident.ShardID
 	ok = v.get(linkHashKey(hash), &space) && v.get(linkKey(space, hash), &l)
 	return l, ok
 }
 
-// OpenLink returns a link that opens at a time: neither it nor its space has ended. The
+// UsableShareLink returns a link that opens at a time: neither it nor its space has ended. The
 // caller asks for its password.
-func (v View) OpenLink(hash [32]byte, at int64) (Link, bool) {
-	l, _ := v.Link(hash)
-	if s, ok := v.Space(l.Space); !ok || s.Ended != 0 || l.Over(at) {
-		return Link{}, false
+func (v View) UsableShareLink(hash [32]byte, at int64) (ShareLink, bool) {
+	l, _ := v.ShareLink(hash)
+	if s, ok := v.Space(l.Space); !ok || s.DeletedAt != 0 || l.IsExpired(at) {
+		return ShareLink{}, false
 	}
 	return l, true
 }
 
-// Links returns the links into a space, also those that are over, ordered by hash.
-func (v View) Links(space ident.ShardID) (list []Link) {
+// ShareLinks returns the links into a space, also those that are over, ordered by hash.
+func (v View) ShareLinks(space ident.ShardID) (list []ShareLink) {
 	for key, b := range v.r.Scan(numberKey(tableLinks, uint64(space)), nil) {
-		var l Link
+		var l ShareLink
 		if v.decode(key, b, &l) {
 			list = append(list, l)
 		}
@@ -86,33 +86,33 @@ func linkKey(space ident.ShardID, hash [32]byte) []byte {
 
 func linkHashKey(hash [32]byte) []byte { return append([]byte{tableLinkHashes}, hash[:]...) }
 
-func linkTrail(space ident.ShardID, hash [32]byte) []byte {
-	return trailKey(space, matterLink, string(hash[:]))
+func linkHistoryKey(space ident.ShardID, hash [32]byte) []byte {
+	return historyKey(space, settingLink, string(hash[:]))
 }
 
 func (p *PutLink) check() error {
 	l := p.Link
-	if l.Hash == ([32]byte{}) || !l.Look && !l.Send || l.Until < 0 {
+	if l.Hash == ([32]byte{}) || !l.AllowView && !l.AllowUpload || l.ExpiresAt < 0 {
 		return errors.New("a link without a key, a right or a proper end")
 	}
-	return errors.Join(checkHexID(string(l.By)), checkSizes(l.Password), p.Brought.check())
+	return errors.Join(checkHexID(string(l.CreatedBy)), checkSecretSizes(l.Password), p.BranchHistory.check())
 }
 
 func (d *DropLink) check() error { return nil }
 
-func (p *PutLink) apply(t *txn) Code {
+func (p *PutLink) apply(t *txn) ResultCode {
 	l := p.Link
-	switch old, known := t.Link(l.Hash); {
-	case p.If == 0:
-		if code := t.takesLink(l); code != Done {
+	switch old, known := t.ShareLink(l.Hash); {
+	case p.IfVersion == 0:
+		if code := t.checkNewLink(l); code != Done {
 			return code
 		}
 		l.Created = t.cmd.Time
 	case !known:
-		return Missing
-	case old.Version != p.If:
-		return Changed
-	case old.Space != l.Space || old.Node != l.Node || old.By != l.By:
+		return NotFound
+	case old.Version != p.IfVersion:
+		return VersionConflict
+	case old.Space != l.Space || old.Node != l.Node || old.CreatedBy != l.CreatedBy:
 		return Invalid
 	default:
 		l.Created = old.Created
@@ -120,33 +120,33 @@ func (p *PutLink) apply(t *txn) Code {
 	l.Version = t.index
 	t.put(linkKey(l.Space, l.Hash), l)
 	t.put(linkHashKey(l.Hash), l.Space)
-	return t.mark(linkTrail(l.Space, l.Hash), p.Brought)
+	return t.recordChange(linkHistoryKey(l.Space, l.Hash), p.BranchHistory)
 }
 
-// takesLink says whether a new link can be made.
-func (v View) takesLink(l Link) Code {
+// checkNewLink says whether a new link can be made.
+func (v View) checkNewLink(l ShareLink) ResultCode {
 	s, ok := v.Space(l.Space)
 	switch {
-	case !ok, !v.stands(l.By):
-		return Missing
-	case s.May(l.By) < Care:
-		return NotYours
-	case l.Node == [16]byte{} && v.IsOwn(s):
+	case !ok, !v.isActiveAccount(l.CreatedBy):
+		return NotFound
+	case s.PermissionOf(l.CreatedBy) < PermissionManage:
+		return NotAuthorized
+	case l.Node == [16]byte{} && v.IsPersonalSpace(s):
 		return Invalid
-	case v.has(linkHashKey(l.Hash)), v.has(linkTrail(l.Space, l.Hash)):
-		return Exists
-	case v.count(numberKey(tableLinks, uint64(l.Space))) >= MaxLinks:
-		return Full
+	case v.has(linkHashKey(l.Hash)), v.has(linkHistoryKey(l.Space, l.Hash)):
+		return AlreadyExists
+	case v.countKeys(numberKey(tableLinks, uint64(l.Space))) >= MaxLinksPerSpace:
+		return LimitReached
 	}
 	return Done
 }
 
-func (d *DropLink) apply(t *txn) Code {
-	if l, known := t.Link(d.Hash); known && l.Space != d.Space || !t.has(spaceKey(d.Space)) {
-		return Missing
+func (d *DropLink) apply(t *txn) ResultCode {
+	if l, known := t.ShareLink(d.Hash); known && l.Space != d.Space || !t.has(spaceKey(d.Space)) {
+		return NotFound
 	}
 	t.dropLink(d.Space, d.Hash)
-	return t.mark(linkTrail(d.Space, d.Hash), nil)
+	return t.recordChange(linkHistoryKey(d.Space, d.Hash), nil)
 }
 
 // dropLink leaves the trail, by which the link is known to be dropped.
@@ -156,8 +156,8 @@ func (t *txn) dropLink(space ident.ShardID, hash [32]byte) {
 }
 
 func (t *txn) dropLinksBy(space ident.ShardID, by ident.AccountID) {
-	for _, l := range t.Links(space) {
-		if l.By == by {
+	for _, l := range t.ShareLinks(space) {
+		if l.CreatedBy == by {
 			t.dropLink(space, l.Hash)
 		}
 	}

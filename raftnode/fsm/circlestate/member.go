@@ -11,173 +11,175 @@ import (
 // MaxMembers is how many people a space may have beside its owner.
 const MaxMembers = 256
 
-// Right is what a person may do in a space. Each includes those before it.
-type Right uint8
+// Permission is what a person may do in a space. Each includes those before it.
+type Permission uint8
 
 // The rights. Their numbers are stored.
 const (
-	Nothing Right = iota
-	Look          // look, give hearts, comment
-	Add           // add, and remove one's own
-	Care          // remove all, add people, make links; of a site: its makers
+	PermissionNone   Permission = iota
+	PermissionView              // look, give hearts, comment
+	PermissionAdd               // add, and remove one's own
+	PermissionManage            // remove all, add people, make links; of a site: its makers
 )
 
 // Member is a person with a right in a space that another owns.
 type Member struct {
-	Account ident.AccountID `cbor:"1,keyasint"`
-	May     Right           `cbor:"2,keyasint"`
+	Account    ident.AccountID `cbor:"1,keyasint"`
+	Permission Permission      `cbor:"2,keyasint"`
 }
 
 // SetMember says what one person may do in an album or a site; Nothing takes them out.
 // Who no longer cares for it loses the links that they made there.
 type SetMember struct {
-	Space   ident.ShardID   `cbor:"1,keyasint"`
-	Account ident.AccountID `cbor:"2,keyasint"`
-	May     Right           `cbor:"3,keyasint,omitempty"`
-	Brought *Brought        `cbor:"4,keyasint,omitempty"`
+	Space         ident.ShardID   `cbor:"1,keyasint"`
+	Account       ident.AccountID `cbor:"2,keyasint"`
+	Permission    Permission      `cbor:"3,keyasint,omitempty"`
+	BranchHistory *BranchHistory  `cbor:"4,keyasint,omitempty"`
 }
 
 // SetOwner gives an album or a site to another person. Who had it goes on caring for it.
 type SetOwner struct {
-	Space   ident.ShardID   `cbor:"1,keyasint"`
-	Owner   ident.AccountID `cbor:"2,keyasint"`
-	Brought *Brought        `cbor:"3,keyasint,omitempty"`
+	Space         ident.ShardID   `cbor:"1,keyasint"`
+	Owner         ident.AccountID `cbor:"2,keyasint"`
+	BranchHistory *BranchHistory  `cbor:"3,keyasint,omitempty"`
 }
 
 // AlbumName returns the name for an album. It is as much by chance as the ID, so that no
 // album takes a name that a person or a site could want; people see its Title.
 func AlbumName(id ident.ShardID) string { return fmt.Sprintf("album.%016x", uint64(id)) }
 
-// May returns what a person may do in the space; the caller minds Ended.
-func (s Space) May(who ident.AccountID) Right {
-	if who != "" && who == s.Owner {
-		return Care
+// PermissionOf returns what a person may do in the space; the caller minds Ended.
+func (s Space) PermissionOf(account ident.AccountID) Permission {
+	if account != "" && account == s.Owner {
+		return PermissionManage
 	}
-	if i := s.member(who); i >= 0 {
-		return s.Members[i].May
+	if i := s.memberIndex(account); i >= 0 {
+		return s.Members[i].Permission
 	}
-	return Nothing
+	return PermissionNone
 }
 
-func (s Space) member(who ident.AccountID) int {
-	return slices.IndexFunc(s.Members, func(m Member) bool { return m.Account == who })
+func (s Space) memberIndex(account ident.AccountID) int {
+	return slices.IndexFunc(s.Members, func(m Member) bool { return m.Account == account })
 }
 
-func (s *Space) setMember(who ident.AccountID, may Right) {
-	switch i := s.member(who); {
-	case i >= 0 && may == Nothing:
+func (s *Space) setMember(account ident.AccountID, perm Permission) {
+	switch i := s.memberIndex(account); {
+	case i >= 0 && perm == PermissionNone:
 		s.Members = slices.Delete(s.Members, i, i+1)
 	case i >= 0:
-		s.Members[i].May = may
-	case may != Nothing:
-		s.Members = append(s.Members, Member{who, may})
+		s.Members[i].Permission = perm
+	case perm != PermissionNone:
+		s.Members = append(s.Members, Member{account, perm})
 	}
 }
 
-// IsOwn reports whether a space holds the own files of an account, also of a removed one.
+// IsPersonalSpace reports whether a space holds the own files of an account, also of a removed one.
 // It has no members, is no site and never gets another owner.
-func (v View) IsOwn(s Space) bool {
+func (v View) IsPersonalSpace(s Space) bool {
 	a, ok := v.Account(s.Owner)
 	return ok && a.Space == s.ID
 }
 
 // IsAlbum reports whether a space is an album or a shared folder: nobody's own, and no site.
-func (v View) IsAlbum(s Space) bool { return s.Site == nil && !v.IsOwn(s) }
+func (v View) IsAlbum(s Space) bool { return s.Site == nil && !v.IsPersonalSpace(s) }
 
 // SpacesOf returns the spaces in which a person has a right, their own and ended ones too,
 // ordered by shard.
-func (v View) SpacesOf(who ident.AccountID) []Space {
-	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return s.May(who) == Nothing })
+func (v View) SpacesOf(account ident.AccountID) []Space {
+	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return s.PermissionOf(account) == PermissionNone })
 }
 
-// Orphans returns the albums and sites whose owner was removed and had no heir. They stay
+// OrphanedSpaces returns the albums and sites whose owner was removed and had no heir. They stay
 // until the keepers give them an owner or an end.
-func (v View) Orphans() []Space {
-	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.stands(s.Owner) || v.IsOwn(s) || s.Ended != 0 })
+func (v View) OrphanedSpaces() []Space {
+	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.isActiveAccount(s.Owner) || v.IsPersonalSpace(s) || s.DeletedAt != 0 })
 }
 
 func (s *Space) checkMembers() error {
 	if len(s.Members) > MaxMembers {
-		return errSize
+		return errOutOfBounds
 	}
 	for i, m := range s.Members {
-		if checkHexID(string(m.Account)) != nil || m.May == Nothing || m.May > Care || m.Account == s.Owner || s.member(m.Account) != i {
-			return fmt.Errorf("member %.32q with right %d", m.Account, m.May)
+		if checkHexID(string(m.Account)) != nil || m.Permission == PermissionNone || m.Permission > PermissionManage || m.Account == s.Owner || s.memberIndex(m.Account) != i {
+			return fmt.Errorf("member %.32q with right %d", m.Account, m.Permission)
 		}
 	}
 	return nil
 }
 
 func (m *SetMember) check() error {
-	if m.May > Care {
-		return fmt.Errorf("right %d", m.May)
+	if m.Permission > PermissionManage {
+		return fmt.Errorf("right %d", m.Permission)
 	}
-	return errors.Join(checkHexID(string(m.Account)), m.Brought.check())
+	return errors.Join(checkHexID(string(m.Account)), m.BranchHistory.check())
 }
 
-func (o *SetOwner) check() error { return errors.Join(checkHexID(string(o.Owner)), o.Brought.check()) }
-
-func memberTrail(space ident.ShardID, who ident.AccountID) []byte {
-	return trailKey(space, matterMember, string(who))
+func (o *SetOwner) check() error {
+	return errors.Join(checkHexID(string(o.Owner)), o.BranchHistory.check())
 }
 
-func (m *SetMember) apply(t *txn) Code {
+func memberHistoryKey(space ident.ShardID, account ident.AccountID) []byte {
+	return historyKey(space, settingMember, string(account))
+}
+
+func (m *SetMember) apply(t *txn) ResultCode {
 	s, ok := t.Space(m.Space)
 	switch {
-	case !ok, !t.stands(m.Account):
-		return Missing
-	case t.IsOwn(s), m.Account == s.Owner:
+	case !ok, !t.isActiveAccount(m.Account):
+		return NotFound
+	case t.IsPersonalSpace(s), m.Account == s.Owner:
 		return Invalid
 	}
-	if s.setMember(m.Account, m.May); len(s.Members) > MaxMembers {
-		return Full
+	if s.setMember(m.Account, m.Permission); len(s.Members) > MaxMembers {
+		return LimitReached
 	}
-	if m.May < Care {
+	if m.Permission < PermissionManage {
 		t.dropLinksBy(s.ID, m.Account)
 	}
 	t.putSpace(s)
-	return t.mark(memberTrail(s.ID, m.Account), m.Brought)
+	return t.recordChange(memberHistoryKey(s.ID, m.Account), m.BranchHistory)
 }
 
-func (o *SetOwner) apply(t *txn) Code {
+func (o *SetOwner) apply(t *txn) ResultCode {
 	s, ok := t.Space(o.Space)
 	switch {
-	case !ok, !t.stands(o.Owner):
-		return Missing
-	case t.IsOwn(s):
+	case !ok, !t.isActiveAccount(o.Owner):
+		return NotFound
+	case t.IsPersonalSpace(s):
 		return Invalid
-	case o.Brought != nil && s.May(o.Owner) == Nothing:
-		return Changed
+	case o.BranchHistory != nil && s.PermissionOf(o.Owner) == PermissionNone:
+		return VersionConflict
 	}
-	if t.stands(s.Owner) {
-		s.setMember(s.Owner, Care)
-		t.mark(memberTrail(s.ID, s.Owner), nil)
+	if t.isActiveAccount(s.Owner) {
+		s.setMember(s.Owner, PermissionManage)
+		t.recordChange(memberHistoryKey(s.ID, s.Owner), nil)
 	}
-	return t.handTo(s, o.Owner, o.Brought)
+	return t.transferOwnership(s, o.Owner, o.BranchHistory)
 }
 
-func (t *txn) handTo(s Space, owner ident.AccountID, b *Brought) Code {
-	if s.May(owner) < Care {
-		t.mark(memberTrail(s.ID, owner), nil)
+func (t *txn) transferOwnership(s Space, owner ident.AccountID, b *BranchHistory) ResultCode {
+	if s.PermissionOf(owner) < PermissionManage {
+		t.recordChange(memberHistoryKey(s.ID, owner), nil)
 	}
-	if s.setMember(owner, Nothing); len(s.Members) > MaxMembers {
-		return Full
+	if s.setMember(owner, PermissionNone); len(s.Members) > MaxMembers {
+		return LimitReached
 	}
 	s.Owner = owner
 	t.putSpace(s)
-	return t.mark(trailKey(s.ID, matterOwner, ""), b)
+	return t.recordChange(historyKey(s.ID, settingOwner, ""), b)
 }
 
-// leaveSpaces takes a person who is removed out of all spaces. What they shared stays with
+// removeFromAllSpaces takes a person who is removed out of all spaces. What they shared stays with
 // whom they shared it; links to their own files end, since nobody else could end them.
-func (t *txn) leaveSpaces(a Account) {
+func (t *txn) removeFromAllSpaces(a Account) {
 	t.dropLinksBy(a.Space, a.ID)
 	for _, s := range t.SpacesOf(a.ID) {
 		if s.Owner != a.ID {
-			s.setMember(a.ID, Nothing)
+			s.setMember(a.ID, PermissionNone)
 			t.putSpace(s)
 		} else if heir, ok := s.Heir(); ok {
-			t.handTo(s, heir, nil)
+			t.transferOwnership(s, heir, nil)
 		}
 	}
 }
@@ -185,7 +187,7 @@ func (t *txn) leaveSpaces(a Account) {
 // Heir is the first who cares for a space, else the first member of an album. Nobody
 // becomes a maker of a site unasked.
 func (s Space) Heir() (ident.AccountID, bool) {
-	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.May == Care })
+	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Permission == PermissionManage })
 	if i < 0 && (s.Site != nil || len(s.Members) == 0) {
 		return "", false
 	}

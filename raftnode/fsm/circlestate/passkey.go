@@ -35,11 +35,11 @@ type RemovePasskey struct {
 	ID      []byte          `cbor:"2,keyasint"`
 }
 
-var errPasskey = errors.New("a passkey has an ID of 16 to 255 bytes and a public key")
+var errInvalidPasskey = errors.New("a passkey has an ID of 16 to 255 bytes and a public key")
 
 func (p *Passkey) check() error {
-	if len(p.ID) < 16 || len(p.ID) > 255 || len(p.PublicKey) == 0 || len(p.PublicKey) > maxSecret {
-		return errPasskey
+	if len(p.ID) < 16 || len(p.ID) > 255 || len(p.PublicKey) == 0 || len(p.PublicKey) > maxSecretSize {
+		return errInvalidPasskey
 	}
 	return checkText(p.Name)
 }
@@ -50,45 +50,45 @@ func (a *AddPasskey) check() error {
 
 func (r *RemovePasskey) check() error {
 	if len(r.ID) > 255 {
-		return errPasskey
+		return errInvalidPasskey
 	}
 	return checkHexID(string(r.Account))
 }
 
-func (a *AddPasskey) apply(t *txn) Code {
-	acc, ok := t.standing(a.Account)
+func (a *AddPasskey) apply(t *txn) ResultCode {
+	acc, ok := t.activeAccount(a.Account)
 	switch {
 	case !ok:
-		return Missing
+		return NotFound
 	case len(acc.Passkeys) >= MaxPasskeys:
-		return Full
-	case acc.passkey(a.Passkey.ID) >= 0:
-		return Exists
+		return LimitReached
+	case acc.passkeyIndex(a.Passkey.ID) >= 0:
+		return AlreadyExists
 	}
 	added := a.Passkey
 	added.Created = t.cmd.Time
 	acc.Passkeys = append(acc.Passkeys, added)
 	t.putAccount(acc)
-	t.note(Entry{What: "passkey-added", About: map[string]string{"name": acc.Name}})
+	t.logEvent(Event{Type: "passkey-added", Attrs: map[string]string{"name": acc.Name}})
 	return Done
 }
 
-func (r *RemovePasskey) apply(t *txn) Code {
-	acc, ok := t.standing(r.Account)
+func (r *RemovePasskey) apply(t *txn) ResultCode {
+	acc, ok := t.activeAccount(r.Account)
 	if !ok {
-		return Missing
+		return NotFound
 	}
-	i := acc.passkey(r.ID)
+	i := acc.passkeyIndex(r.ID)
 	if i < 0 {
-		return Missing
+		return NotFound
 	}
 	acc.Passkeys = append(acc.Passkeys[:i], acc.Passkeys[i+1:]...)
 	t.putAccount(acc)
 	return Done
 }
 
-// passkey returns the place of a passkey in the list, -1 when it is not there.
-func (a *Account) passkey(id []byte) int {
+// passkeyIndex returns the place of a passkey in the list, -1 when it is not there.
+func (a *Account) passkeyIndex(id []byte) int {
 	for i := range a.Passkeys {
 		if string(a.Passkeys[i].ID) == string(id) {
 			return i

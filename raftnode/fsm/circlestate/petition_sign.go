@@ -7,44 +7,44 @@ import (
 	"redhen/provision/roster"
 )
 
-// Sign submits a change that key has signed, and returns the outcome of the petition that is
+// SubmitPetition submits a change that key has signed, and returns the outcome of the petition that is
 // closest to completion. look reads the circle state, and submit commits a command.
 //
 // Keepers who sign within the same moment each open a petition of their own, because the bodies
 // differ in their time. Sign therefore also signs the equivalent petitions that were committed
 // earlier, so that the first of them gathers all signatures.
-func Sign(change roster.Change, key ident.Key, look func(func(View) error) error, submit func(Command) (Outcome, error)) (Outcome, error) {
-	best, err := submit(Command{Petition: &SignPetition{Change: change}})
+func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) error) error, submit func(Command) (Outcome, error)) (Outcome, error) {
+	best, err := submit(Command{SignPetition: &SignPetition{Change: change}})
 	// mutant: simultaneous signatures stay apart
-	if err != nil || best.Code != Waiting || best.Needs == 0 {
+	if err != nil || best.Code != PetitionPending || best.MissingSignatures == 0 {
 		return best, err
 	}
 	var open []Petition
-	if err := look(func(v View) error { open = v.Petitions(); return v.Err() }); err != nil {
+	if err := read(func(v View) error { open = v.Petitions(); return v.Err() }); err != nil {
 		return best, err
 	}
 	for _, p := range open {
-		if best.Needs == 0 || !p.Change.SameRequest(change) || p.Change.SignedBy(key.Public()) {
+		if best.MissingSignatures == 0 || !p.Change.IsSameRequest(change) || p.Change.IsSignedBy(key.Public()) {
 			continue
 		}
-		out, err := submit(Command{Petition: &SignPetition{Change: roster.AddSignature(p.Change, key)}})
+		out, err := submit(Command{SignPetition: &SignPetition{Change: roster.AddSignature(p.Change, key)}})
 		switch {
-		case out.Code == Changed: // another keeper has completed it meanwhile
+		case out.Code == VersionConflict: // another keeper has completed it meanwhile
 			return Outcome{Code: Done}, nil
 		case err != nil:
 			return best, err
-		case out.Needs < best.Needs:
+		case out.MissingSignatures < best.MissingSignatures:
 			best = out
 		}
 	}
 	return best, nil
 }
 
-// Requests is Petitions with equivalent ones counted once: of each group, it returns the petition
+// DistinctPetitions is Petitions with equivalent ones counted once: of each group, it returns the petition
 // that has the most signatures.
-func (v View) Requests() (list []Petition) {
+func (v View) DistinctPetitions() (list []Petition) {
 	for _, p := range v.Petitions() {
-		i := slices.IndexFunc(list, func(o Petition) bool { return o.Change.SameRequest(p.Change) })
+		i := slices.IndexFunc(list, func(o Petition) bool { return o.Change.IsSameRequest(p.Change) })
 		if i < 0 {
 			list = append(list, p)
 		} else if len(p.Change.Sigs) > len(list[i].Change.Sigs) {

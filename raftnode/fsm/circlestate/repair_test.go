@@ -10,23 +10,23 @@ import (
 )
 
 // Whichever record is lost, the keeper is found by name, with space and placement; only the roster cannot be spared.
-func TestRepairWithoutAnyOneRecord(t *testing.T) {
-	c, members := founded(t, 1)
+func TestRepair_RecoversFromAnyMissingRecord(t *testing.T) {
+	c, members := newCircleWithMembers(t, 1)
 	m := members[0]
 	was := c.view().readMeta()
 	for key := range c.state.Scan(nil, nil) {
-		tx, machine := kv.NewLayer(c.state), new(Machine)
+		tx, machine := kv.NewLayer(c.state), new(StateMachine)
 		tx.Delete(key)
-		lost, err := machine.Repair(tx, 9, m.id(), map[ident.ShardID]ident.ReplicaID{ident.CircleShard: 1, m.shard(): 1})
+		lost, err := machine.Repair(tx, 9, m.boxID(), map[ident.ShardID]ident.ReplicaID{ident.CircleShard: 1, m.spaceID(): 1})
 		if key[0] == tableRoster && errors.Is(err, ErrNoRoster) {
 			continue
 		}
 		v := machine.View(tx)
-		a, _ := v.AccountByName(m.person().Name)
-		s, _ := v.SpaceByName(m.space(m).Space.Name)
-		p, _ := v.Placement(m.shard())
+		a, _ := v.AccountByName(m.newAccount().Name)
+		s, _ := v.SpaceByName(m.spaceSpec(m).Space.Name)
+		p, _ := v.Placement(m.spaceID())
 		now := v.readMeta()
-		if err != nil || a.Space != m.shard() || s.Owner != a.ID || len(p.Replicas) != 1 || now.Accounts != was.Accounts || now.Spaces != was.Spaces || now.Roster != was.Roster {
+		if err != nil || a.Space != m.spaceID() || s.Owner != a.ID || len(p.Replicas) != 1 || now.AccountCount != was.AccountCount || now.SpaceCount != was.SpaceCount || now.RosterLen != was.RosterLen {
 			t.Errorf("without %x: %v, %+v, %+v, %+v, %+v", key, err, a, s, p, now)
 		}
 		if named := slices.Contains(lost, a.Name); named != (key[0] == tableAccounts || key[0] == tableSpaces) {
@@ -35,11 +35,11 @@ func TestRepairWithoutAnyOneRecord(t *testing.T) {
 	}
 }
 
-func TestAFullRowOfLossesIsTaken(t *testing.T) {
-	c, members := founded(t, 1)
-	row := Loss{Numbered{members[0].person().ID, slices.Repeat([]string{"a/b"}, MaxLoss), 3}, 7}
-	c.want(Done, members[0], Command{Diary: row.Entry()})
-	if got, _ := c.view().Diary(1)[0].Loss(); got.Space != 7 || got.More != 3 || len(got.Paths) != MaxLoss {
+func TestDataLossEvent_FitsMaxPaths(t *testing.T) {
+	c, members := newCircleWithMembers(t, 1)
+	row := DataLossEvent{RenumberedFilesEvent{members[0].newAccount().ID, slices.Repeat([]string{"a/b"}, MaxDataLossPaths), 3}, 7}
+	c.applyExpect(Done, members[0], Command{LogEvent: row.ToEvent()})
+	if got, _ := c.view().Events(1)[0].AsDataLossEvent(); got.Space != 7 || got.OmittedCount != 3 || len(got.Paths) != MaxDataLossPaths {
 		t.Errorf("got %+v", got)
 	}
 }

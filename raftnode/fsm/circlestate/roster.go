@@ -12,26 +12,26 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// memo keeps a few verified rosters. Applied state, open batch and older views
+// rosterCache keeps a few verified rosters. Applied state, open batch and older views
 // are mostly the same chain or one change apart.
-type memo struct {
+type rosterCache struct {
 	mu     sync.Mutex
 	states []*roster.State // guarded by mu; the last used first
 }
 
-const memoSize = 4
+const rosterCacheSize = 4
 
-// state returns the roster of v, whose chain has length changes: the longest
+// load returns the roster of v, whose chain has length changes: the longest
 // remembered one that v's chain extends, and the rest verified now.
-func (m *memo) state(v View, length uint64) (*roster.State, error) {
+func (m *rosterCache) load(v View, length uint64) (*roster.State, error) {
 	if length == 0 {
 		return nil, nil
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := m.base(v, length)
+	s := m.longestCachedPrefix(v, length)
 	for n := uint64(s.Len()); n < length; n = uint64(s.Len()) {
-		suffix := v.Changes(n, int(min(length-n, roster.MaxSuffix)))
+		suffix := v.RosterChanges(n, int(min(length-n, roster.MaxSuffixLen)))
 		var last rosterRow
 		if len(suffix) == 0 || !v.get(rosterKey(n+uint64(len(suffix))-1), &last) {
 			return nil, fmt.Errorf("roster of %d changes ends at %d", length, n)
@@ -44,11 +44,11 @@ func (m *memo) state(v View, length uint64) (*roster.State, error) {
 	}
 	m.states = slices.DeleteFunc(m.states, func(o *roster.State) bool { return o == s })
 	m.states = slices.Insert(m.states, 0, s)
-	m.states = m.states[:min(memoSize, len(m.states))]
+	m.states = m.states[:min(rosterCacheSize, len(m.states))]
 	return s, nil
 }
 
-func (m *memo) base(v View, length uint64) (best *roster.State) {
+func (m *rosterCache) longestCachedPrefix(v View, length uint64) (best *roster.State) {
 	for _, s := range m.states {
 		n := uint64(s.Len())
 		if n > length || int(n) <= best.Len() {
@@ -62,131 +62,131 @@ func (m *memo) base(v View, length uint64) (best *roster.State) {
 	return best
 }
 
-// extend puts a change at the end of the chain, if the roster's rules allow it.
-func (t *txn) extend(c roster.Change) Code {
+// appendToRoster puts a change at the end of the chain, if the roster's rules allow it.
+func (t *txn) appendToRoster(c roster.Change) ResultCode {
 	next, err := t.roster.Apply(c)
 	switch {
 	case err == nil:
 	case errors.Is(err, roster.ErrNameTaken):
 		return NameTaken
-	case errors.Is(err, roster.ErrFull):
-		return Full
-	case errors.Is(err, roster.ErrOutdated):
-		return Changed
+	case errors.Is(err, roster.ErrCircleFull):
+		return LimitReached
+	case errors.Is(err, roster.ErrStaleRevision):
+		return VersionConflict
 	default:
-		return Refused
+		return Rejected
 	}
-	t.put(rosterKey(t.meta.Roster), rosterRow{Change: c, Head: next.Head()})
-	t.meta.Roster++
-	t.noteRoster(c.Kind, t.roster, next)
+	t.put(rosterKey(t.meta.RosterLen), rosterRow{Change: c, Head: next.Head()})
+	t.meta.RosterLen++
+	t.logRosterEvents(c.Kind, t.roster, next)
 	t.roster = next
 	return Done
 }
 
-// noteRoster writes into the diary what a change changed.
-func (t *txn) noteRoster(k roster.Kind, old, next *roster.State) {
-	if k == roster.Found {
-		t.note(Entry{What: "circle-founded", About: map[string]string{"name": next.Name()}})
+// logRosterEvents writes into the diary what a change changed.
+func (t *txn) logRosterEvents(k roster.Kind, old, next *roster.State) {
+	if k == roster.KindCreateCircle {
+		t.logEvent(Event{Type: "circle-founded", Attrs: map[string]string{"name": next.Name()}})
 		return
 	}
-	if k == roster.Refound {
-		t.note(Entry{What: "circle-refounded", About: map[string]string{"name": next.Name(), "was": old.Name()}})
+	if k == roster.KindBreakaway {
+		t.logEvent(Event{Type: "circle-refounded", Attrs: map[string]string{"name": next.Name(), "was": old.Name()}})
 		return
 	}
-	if k == roster.Keep {
-		t.noteKeep(old, next)
+	if k == roster.KindClaimGift {
+		t.logGiftClaimed(old, next)
 		return
 	}
 	for _, b := range next.Boxes() {
 		switch was, _ := old.Box(b.ID); {
 		case was.Status != b.Status || was.Name != b.Name:
-			t.note(boxEntry(k, old, next, b))
-		case was.Handed != b.Handed && next.Active(b.ID):
-			t.note(t.keeperEntry(diaryCode(k), old, b.ID, b.Keeper))
+			t.logEvent(boxEvent(k, old, next, b))
+		case was.KeeperChangeRev != b.KeeperChangeRev && next.IsActive(b.ID):
+			t.logEvent(t.keeperChangeEvent(rosterEventType(k), old, b.ID, b.Keeper))
 		}
 	}
 	for _, h := range next.Houses() {
 		if was, ok := old.House(h.ID); ok && was.Name != h.Name {
-			about := map[string]string{"house": h.Name, "was": was.Name}
-			t.note(Entry{What: "house-renamed", About: about})
+			attrs := map[string]string{"house": h.Name, "was": was.Name}
+			t.logEvent(Event{Type: "house-renamed", Attrs: attrs})
 		}
 	}
 }
 
-// noteKeep tells who keeps a box now that was a gift.
-func (t *txn) noteKeep(old, next *roster.State) {
+// logGiftClaimed tells who keeps a box now that was a gift.
+func (t *txn) logGiftClaimed(old, next *roster.State) {
 	for _, b := range next.Members() {
 		if was, _ := old.Box(b.ID); was.Keeper != b.Keeper || was.Gift != b.Gift {
 			house, _ := next.House(b.House)
 			keeper, _ := t.Account(b.Keeper)
-			t.note(Entry{What: "box-kept", About: map[string]string{"box": b.Name, "house": house.Name, "keeper": keeper.Name}})
+			t.logEvent(Event{Type: "box-kept", Attrs: map[string]string{"box": b.Name, "house": house.Name, "keeper": keeper.Name}})
 		}
 	}
 }
 
-func boxEntry(k roster.Kind, old, next *roster.State, b roster.Box) Entry {
+func boxEvent(k roster.Kind, old, next *roster.State, b roster.Box) Event {
 	house, _ := next.House(b.House)
-	about := map[string]string{"box": b.Name, "house": house.Name}
+	attrs := map[string]string{"box": b.Name, "house": house.Name}
 	if was, ok := old.Box(b.ID); ok && was.Name != b.Name {
-		about["was"] = was.Name
+		attrs["was"] = was.Name
 	}
 	if r, ok := next.Box(b.Replacement); ok {
-		about["replacement"] = r.Name
+		attrs["replacement"] = r.Name
 	}
-	return Entry{What: diaryCode(k), About: about}
+	return Event{Type: rosterEventType(k), Attrs: attrs}
 }
 
-func diaryCode(k roster.Kind) string {
+func rosterEventType(k roster.Kind) string {
 	return map[roster.Kind]string{
-		roster.Admit: "box-admitted", roster.Marry: "box-admitted", roster.Rename: "box-renamed", roster.Retire: "box-retired",
-		roster.Gone: "box-gone", roster.Stolen: "box-stolen", roster.Takeover: "box-taken-over",
-		roster.Hand: "box-handed-on", roster.Rekey: "box-rekeyed", roster.Inherit: "box-inherited", roster.Part: "box-parted",
+		roster.KindAdmit: "box-admitted", roster.KindMergeAdmit: "box-admitted", roster.KindRename: "box-renamed", roster.KindRetire: "box-retired",
+		roster.KindDeclareLost: "box-gone", roster.KindDeclareStolen: "box-stolen", roster.KindTakeover: "box-taken-over",
+		roster.KindHandover: "box-handed-on", roster.KindRekey: "box-rekeyed", roster.KindInherit: "box-inherited", roster.KindSplit: "box-parted",
 	}[k]
 }
 
-func (f *Found) apply(t *txn) Code {
+func (f *CreateCircle) apply(t *txn) ResultCode {
 	if t.roster != nil {
-		return Exists
+		return AlreadyExists
 	}
-	body, err := f.Change.FoundBody()
-	if err != nil || body.Box != t.cmd.By {
-		return Refused
+	body, err := f.Change.CreateCircleBody()
+	if err != nil || body.Box != t.cmd.Proposer {
+		return Rejected
 	}
 	if f.Account.ID != body.Keeper || !bytes.Equal(f.Account.KeeperKey, body.KeeperKey) {
-		return Refused
+		return Rejected
 	}
-	if code := t.extend(f.Change); code != Done {
+	if code := t.appendToRoster(f.Change); code != Done {
 		return code
 	}
 	first := []placement.Replica{{ID: 1, Box: body.Box, Role: placement.Voter}}
-	t.putPlacement(ident.CircleShard, Placement{Replicas: first, Next: 2})
-	t.replica = 1
-	var space *NewSpace
+	t.putPlacement(ident.CircleShard, Placement{Replicas: first, NextReplicaID: 2})
+	t.assignedReplica = 1
+	var space *SpaceSpec
 	if f.Space != nil {
-		space = &NewSpace{Space: *f.Space, Replicas: first}
+		space = &SpaceSpec{Space: *f.Space, Replicas: first}
 	}
-	return t.newAccount(f.Account, space)
+	return t.createAccount(f.Account, space)
 }
 
-func (a *Admit) apply(t *txn) Code {
+func (a *AdmitBox) apply(t *txn) ResultCode {
 	body, err := a.Change.AdmitBody()
-	if err != nil || body.Inviter != t.cmd.By && (t.Level() < 2 || a.Account != nil) { // any box may bring a branch home
-		return Refused
+	if err != nil || body.Inviter != t.cmd.Proposer && (t.Level() < 2 || a.Account != nil) { // any box may bring a branch home
+		return Rejected
 	}
-	if code := t.admitReads(body.Box, a.Reads); code != Done {
+	if code := t.admitSupportedLevel(body.Box, a.SupportedLevel); code != Done {
 		return code
 	}
 	if code := t.admitKeeper(a, body); code != Done {
 		return code
 	}
-	if code := t.extend(a.Change); code != Done {
+	if code := t.appendToRoster(a.Change); code != Done {
 		return code
 	}
 	if a.Account != nil {
 		inviter, _ := t.roster.Box(body.Inviter)
 		account := *a.Account
 		account.InvitedBy = inviter.Keeper
-		if code := t.newAccount(account, a.Space); code != Done {
+		if code := t.createAccount(account, a.Space); code != Done {
 			return code
 		}
 	}
@@ -195,98 +195,98 @@ func (a *Admit) apply(t *txn) Code {
 
 // admitKeeper sees to it that the keeper's account, the new one or the one known,
 // is the one the joiner signed for.
-func (t *txn) admitKeeper(a *Admit, body roster.AdmitBody) Code {
+func (t *txn) admitKeeper(a *AdmitBox, body roster.AdmitBody) ResultCode {
 	keeper := a.Account
 	if keeper == nil {
-		known, ok := t.standing(body.Keeper)
+		known, ok := t.activeAccount(body.Keeper)
 		if !ok {
-			return Missing
+			return NotFound
 		}
-		if next := t.WithKey(known); !known.KeeperKey.Equal(body.KeeperKey) && next.KeeperKey.Equal(body.KeeperKey) {
+		if next := t.WithEffectiveKey(known); !known.KeeperKey.Equal(body.KeeperKey) && next.KeeperKey.Equal(body.KeeperKey) {
 			known = next
-			t.takeKey(known)
+			t.adoptPendingKey(known)
 		}
 		keeper = &known
 	}
 	if keeper.ID != body.Keeper || !bytes.Equal(keeper.KeeperKey, body.KeeperKey) {
-		return Refused
+		return Rejected
 	}
 	return Done
 }
 
 // admitReplica gives a box its replica of the circle shard: a learner with an
 // unused ID, also when the box comes back and an old replica is still written down.
-func (t *txn) admitReplica(box ident.BoxID) Code {
+func (t *txn) admitReplica(box ident.BoxID) ResultCode {
 	p, ok := t.Placement(ident.CircleShard)
 	if !ok {
-		return Missing
+		return NotFound
 	}
 	p.Replicas = slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == box })
-	p.Replicas = append(p.Replicas, placement.Replica{ID: p.Next, Box: box, Role: placement.Learner})
-	t.replica = p.Next
-	p.Next++
-	if placement.Check(p.Replicas, p.Next) != nil {
-		return Full
+	p.Replicas = append(p.Replicas, placement.Replica{ID: p.NextReplicaID, Box: box, Role: placement.Learner})
+	t.assignedReplica = p.NextReplicaID
+	p.NextReplicaID++
+	if placement.ValidateReplicas(p.Replicas, p.NextReplicaID) != nil {
+		return LimitReached
 	}
 	t.putPlacement(ident.CircleShard, p)
 	return Done
 }
 
-func (r *RosterChange) apply(t *txn) Code {
-	if k := r.Change.Kind; k == roster.Found || k == roster.Admit || k == roster.Takeover || k == roster.Refound || k == roster.Marry {
+func (r *RosterChange) apply(t *txn) ResultCode {
+	if k := r.Change.Kind; k == roster.KindCreateCircle || k == roster.KindAdmit || k == roster.KindTakeover || k == roster.KindBreakaway || k == roster.KindMergeAdmit {
 		return Invalid // those bring an account or a replica along
 	}
-	if r.Change.Kind == roster.Inherit {
+	if r.Change.Kind == roster.KindInherit {
 		return Invalid // it waits as a petition
 	}
-	return t.change(r.Change)
+	return t.applyRosterChange(r.Change)
 }
 
-// change makes a change that has its signatures.
-func (t *txn) change(c roster.Change) Code {
+// applyRosterChange makes a change that has its signatures.
+func (t *txn) applyRosterChange(c roster.Change) ResultCode {
 	before := t.roster
-	if code := t.extend(c); code != Done {
+	if code := t.appendToRoster(c); code != Done {
 		return code
 	}
-	if c.Kind == roster.Part {
-		if !t.votersStay() {
-			return Votes
+	if c.Kind == roster.KindSplit {
+		if !t.quorumRemains() {
+			return WouldLoseQuorum
 		}
-		t.noteParting(before)
+		t.recordSplit(before)
 	}
-	if body, err := c.GoneBody(); err == nil && c.Kind == roster.Stolen {
+	if body, err := c.RemoveBody(); err == nil && c.Kind == roster.KindDeclareStolen {
 		stolen, _ := t.roster.Box(body.Box)
 		// mutant: credentials outlive the theft of their box
 		t.revokeAfterTheft(stolen)
 	}
-	t.dropPetitions()
-	return t.followKeeper(c)
+	t.dropObsoletePetitions()
+	return t.applyKeeperChange(c)
 }
 
-// votersStay reports whether most of the circle shard's voters are active boxes, and none of some that go.
-func (t *txn) votersStay(going ...ident.BoxID) bool {
+// quorumRemains reports whether most of the circle shard's voters are active boxes, and none of some that go.
+func (t *txn) quorumRemains(leaving ...ident.BoxID) bool {
 	p, _ := t.Placement(ident.CircleShard)
-	lead := 0
+	margin := 0
 	for _, r := range p.Replicas {
 		switch {
 		case r.Role != placement.Voter:
-		case t.active(r.Box) && !slices.Contains(going, r.Box):
-			lead++
+		case t.isActiveBox(r.Box) && !slices.Contains(leaving, r.Box):
+			margin++
 		default:
-			lead--
+			margin--
 		}
 	}
-	return lead > 0
+	return margin > 0
 }
 
-// tooNew is the refusal of what needs a higher level. A box of level 1 decodes a change of
+// levelTooLowCode is the refusal of what needs a higher level. A box of level 1 decodes a change of
 // any kind, and has its own words for one that it does not know.
-func tooNew(act action) Code {
+func levelTooLowCode(act commandPayload) ResultCode {
 	switch act.(type) {
 	case *RosterChange:
-		return Refused
+		return Rejected
 	case *SignPetition:
 		return Invalid
 	}
-	return TooNew
+	return CircleLevelTooLow
 }

@@ -6,56 +6,56 @@ import (
 	"redhen/provision/ident"
 )
 
-func (b *BoxSettings) checkShares() (err error) {
-	if len(b.Refusals) > maxList || len(b.Room) > maxList || len(b.Hides) > maxList {
-		return errSize
+func (b *BoxSettings) checkLevel2Fields() (err error) {
+	if len(b.EvictionNotices) > maxSettingsListLen || len(b.AccountQuotas) > maxSettingsListLen || len(b.HiddenSites) > maxSettingsListLen {
+		return errOutOfBounds
 	}
-	for who := range b.Refusals {
+	for who := range b.EvictionNotices {
 		err = errors.Join(err, checkHexID(string(who)))
 	}
-	for who, room := range b.Room {
-		if err = errors.Join(err, checkHexID(string(who))); room < 0 {
-			return errSize
+	for who, quota := range b.AccountQuotas {
+		if err = errors.Join(err, checkHexID(string(who))); quota < 0 {
+			return errOutOfBounds
 		}
 	}
 	return err
 }
 
-func (s *SetBox) apply(t *txn) Code {
-	if until := s.Settings.Updating; until > t.cmd.Time {
+func (s *SetBoxSettings) apply(t *txn) ResultCode {
+	if until := s.Settings.UpdatingUntil; until > t.cmd.Time {
 		switch {
-		case until-t.cmd.Time > MaxUpdating:
+		case until-t.cmd.Time > MaxUpdateDuration:
 			return Invalid
-		case t.BoxSettings(t.cmd.By).Updating != until && t.AnotherUpdates(t.cmd.By, t.cmd.Time):
-			return Changed
+		case t.BoxSettings(t.cmd.Proposer).UpdatingUntil != until && t.IsOtherBoxUpdating(t.cmd.Proposer, t.cmd.Time):
+			return VersionConflict
 		}
 	}
 	next := s.Settings
-	next.Refusals = t.refusals(t.cmd.By, next.Refuses)
-	t.put(boxKey(t.cmd.By), next)
-	t.raiseFormats(s.Settings.Reads)
+	next.EvictionNotices = t.noticesToStore(t.cmd.Proposer, next.RefusedAccounts)
+	t.put(boxSettingsKey(t.cmd.Proposer), next)
+	t.raiseLevel(s.Settings.SupportedLevel)
 	return Done
 }
 
-// AnotherUpdates reports whether some other box than this is in the middle of an update
-// at a time, in milliseconds. What is farther ahead than MaxUpdating was said by a clock
+// IsOtherBoxUpdating reports whether some other box than this is in the middle of an update
+// at a time, in milliseconds. What is farther ahead than MaxUpdateDuration was said by a clock
 // that was wrong.
-func (v View) AnotherUpdates(than ident.BoxID, at int64) bool {
+func (v View) IsOtherBoxUpdating(except ident.BoxID, at int64) bool {
 	for _, b := range v.Roster().Members() {
-		if left := v.BoxSettings(b.ID).Updating - at; b.ID != than && left > 0 && left <= MaxUpdating {
+		if left := v.BoxSettings(b.ID).UpdatingUntil - at; b.ID != except && left > 0 && left <= MaxUpdateDuration {
 			return true
 		}
 	}
 	return false
 }
 
-// raiseFormats raises the format level to what every active box has said it reads.
-func (t *txn) raiseFormats(mine uint64) {
-	level := mine
+// raiseLevel raises the format level to what every active box has said it reads.
+func (t *txn) raiseLevel(proposerLevel uint64) {
+	level := proposerLevel
 	for _, b := range t.roster.Members() {
-		if b.ID != t.cmd.By {
-			level = min(level, t.BoxSettings(b.ID).Reads)
+		if b.ID != t.cmd.Proposer {
+			level = min(level, t.BoxSettings(b.ID).SupportedLevel)
 		}
 	}
-	t.meta.Formats = max(t.meta.Formats, level)
+	t.meta.FormatLevel = max(t.meta.FormatLevel, level)
 }

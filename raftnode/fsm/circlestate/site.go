@@ -8,18 +8,18 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxDomains is how many domains of its own a site may have.
-const MaxDomains = 8
+// MaxDomainsPerSite is how many domains of its own a site may have.
+const MaxDomainsPerSite = 8
 
 // Audience says who sees a site. Each includes those before it.
 type Audience uint8
 
 // The audiences. Their numbers are stored.
 const (
-	ForMembers Audience = iota
-	ForCircle
-	ForLinks // whoever has a Link into the space
-	ForEverybody
+	AudienceMembers Audience = iota
+	AudienceCircle
+	AudienceLinkHolders // whoever has a Link into the space
+	AudiencePublic
 )
 
 // Site makes a space a website. Its makers are those who care for the space.
@@ -32,10 +32,10 @@ type Site struct {
 // SetSite replaces the Site of the space whose Version is If. A space that is nobody's
 // own, and whose name follows CheckSiteName, becomes a site by it, for good.
 type SetSite struct {
-	Space   ident.ShardID `cbor:"1,keyasint"`
-	If      uint64        `cbor:"2,keyasint"`
-	Site    Site          `cbor:"3,keyasint"`
-	Brought *Brought      `cbor:"4,keyasint,omitempty"`
+	Space         ident.ShardID  `cbor:"1,keyasint"`
+	IfVersion     uint64         `cbor:"2,keyasint"`
+	Site          Site           `cbor:"3,keyasint"`
+	BranchHistory *BranchHistory `cbor:"4,keyasint,omitempty"`
 }
 
 // SiteByDomain returns the site that has a domain, also an ended one.
@@ -51,7 +51,7 @@ func domainKey(domain string) []byte { return textKey(tableDomains, domain) }
 
 // CheckSiteName wants a name of a space that can stand in front of the circle's domain.
 func CheckSiteName(s string) error {
-	if !isLabel(s) || slices.Contains([]string{"www", "mail", "ns", "relay"}, s) {
+	if !isDNSLabel(s) || slices.Contains([]string{"www", "mail", "ns", "relay"}, s) {
 		return fmt.Errorf("%.32q is no name for a site", s)
 	}
 	return CheckName(s)
@@ -62,13 +62,13 @@ func CheckSiteName(s string) error {
 func CheckDomain(s string) error {
 	labels := strings.Split(s, ".")
 	numeric := strings.Trim(labels[len(labels)-1], "0123456789") == ""
-	if len(s) > 253 || len(labels) < 2 || numeric || slices.ContainsFunc(labels, func(l string) bool { return !isLabel(l) }) {
+	if len(s) > 253 || len(labels) < 2 || numeric || slices.ContainsFunc(labels, func(l string) bool { return !isDNSLabel(l) }) {
 		return fmt.Errorf("%.64q is no domain", s)
 	}
 	return nil
 }
 
-func isLabel(s string) bool {
+func isDNSLabel(s string) bool {
 	return s != "" && len(s) <= 63 && strings.Trim(s, "-") == s && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
 }
 
@@ -76,7 +76,7 @@ func (s *Site) check() error {
 	if s == nil {
 		return nil
 	}
-	if s.Audience > ForEverybody || len(s.Domains) > MaxDomains {
+	if s.Audience > AudiencePublic || len(s.Domains) > MaxDomainsPerSite {
 		return fmt.Errorf("site for audience %d with %d domains", s.Audience, len(s.Domains))
 	}
 	for i, d := range s.Domains {
@@ -94,45 +94,45 @@ func (s *SetSite) check() error {
 	if err := s.Site.check(); err != nil {
 		return err
 	}
-	return s.Brought.check()
+	return s.BranchHistory.check()
 }
 
-func (c *SetSite) apply(t *txn) Code {
+func (c *SetSite) apply(t *txn) ResultCode {
 	s, ok := t.Space(c.Space)
 	switch {
 	case !ok:
-		return Missing
-	case s.Version != c.If:
-		return Changed
-	case t.IsOwn(s):
+		return NotFound
+	case s.Version != c.IfVersion:
+		return VersionConflict
+	case t.IsPersonalSpace(s):
 		return Invalid
 	}
-	t.freeDomains(s)
+	t.releaseDomains(s)
 	s.Site = &c.Site
 	t.putSpace(s)
-	return t.enterSite(s, c.Brought)
+	return t.registerSite(s, c.BranchHistory)
 }
 
-// enterSite gives a site its domains.
-func (t *txn) enterSite(s Space, b *Brought) Code {
+// registerSite gives a site its domains.
+func (t *txn) registerSite(s Space, b *BranchHistory) ResultCode {
 	if CheckSiteName(s.Name) != nil {
 		return Invalid
 	}
 	for _, d := range s.Site.Domains {
-		if t.domainTaken(d, s.ID) {
+		if t.isDomainTaken(d, s.ID) {
 			return NameTaken
 		}
 		t.put(domainKey(d), s.ID)
 	}
-	return t.mark(trailKey(s.ID, matterSite, ""), b)
+	return t.recordChange(historyKey(s.ID, settingSite, ""), b)
 }
 
-func (v View) domainTaken(domain string, but ident.ShardID) bool {
+func (v View) isDomainTaken(domain string, except ident.ShardID) bool {
 	other, ok := v.SiteByDomain(domain)
-	return ok && other.ID != but
+	return ok && other.ID != except
 }
 
-func (t *txn) freeDomains(s Space) {
+func (t *txn) releaseDomains(s Space) {
 	if s.Site != nil {
 		for _, d := range s.Site.Domains {
 			t.delete(domainKey(d))

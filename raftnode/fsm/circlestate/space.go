@@ -7,25 +7,25 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// newSpace makes a space and its first placement. The caller has seen to it that
+// createSpace makes a space and its first placement. The caller has seen to it that
 // the owner exists, or makes it in the same command.
-func (t *txn) newSpace(n NewSpace) Code {
+func (t *txn) createSpace(n SpaceSpec) ResultCode {
 	s := n.Space
 	switch {
-	case t.meta.Spaces >= MaxSpaces:
-		return Full
-	case t.has(spaceKey(s.ID)), t.has(placementKey(s.ID)), t.Removed(s.ID):
-		return Exists
+	case t.meta.SpaceCount >= MaxSpaces:
+		return LimitReached
+	case t.has(spaceKey(s.ID)), t.has(placementKey(s.ID)), t.IsSpacePurged(s.ID):
+		return AlreadyExists
 	case t.has(spaceNameKey(s.Name)):
 		return NameTaken
-	case !t.allActive(n.Replicas):
-		return Stranger
+	case !t.allOnActiveBoxes(n.Replicas):
+		return InactiveBox
 	}
-	s.Created, s.First, s.Ended = t.cmd.Time, n.Replicas, 0
+	s.Created, s.InitialReplicas, s.DeletedAt = t.cmd.Time, n.Replicas, 0
 	t.putSpace(s)
 	t.putRaw(spaceNameKey(s.Name), binary.BigEndian.AppendUint64(nil, uint64(s.ID)))
-	t.meta.Spaces++
-	t.putPlacement(s.ID, Placement{Replicas: n.Replicas, Next: ident.ReplicaID(len(n.Replicas) + 1)})
+	t.meta.SpaceCount++
+	t.putPlacement(s.ID, Placement{Replicas: n.Replicas, NextReplicaID: ident.ReplicaID(len(n.Replicas) + 1)})
 	return Done
 }
 
@@ -39,74 +39,74 @@ func (t *txn) putPlacement(id ident.ShardID, p Placement) {
 	t.put(placementKey(id), p)
 }
 
-func (t *txn) allActive(rs []placement.Replica) bool {
+func (t *txn) allOnActiveBoxes(rs []placement.Replica) bool {
 	for _, r := range rs {
-		if !t.active(r.Box) {
+		if !t.isActiveBox(r.Box) {
 			return false
 		}
 	}
 	return true
 }
 
-func (n *NewSpace) apply(t *txn) Code {
-	if _, ok := t.standing(n.Space.Owner); !ok {
-		return Missing
+func (n *SpaceSpec) apply(t *txn) ResultCode {
+	if _, ok := t.activeAccount(n.Space.Owner); !ok {
+		return NotFound
 	}
 	for _, m := range n.Space.Members {
-		if !t.stands(m.Account) {
-			return Missing
+		if !t.isActiveAccount(m.Account) {
+			return NotFound
 		}
-		t.mark(memberTrail(n.Space.ID, m.Account), nil)
+		t.recordChange(memberHistoryKey(n.Space.ID, m.Account), nil)
 	}
-	if code := t.newSpace(*n); code != Done || n.Space.Site == nil {
+	if code := t.createSpace(*n); code != Done || n.Space.Site == nil {
 		return code
 	}
-	return t.enterSite(n.Space, nil)
+	return t.registerSite(n.Space, nil)
 }
 
-func (p *PutSpace) apply(t *txn) Code {
+func (p *UpdateSpace) apply(t *txn) ResultCode {
 	s, ok := t.Space(p.Space.ID)
 	switch {
 	case !ok:
-		return Missing
-	case s.Version != p.If:
-		return Changed
+		return NotFound
+	case s.Version != p.IfVersion:
+		return VersionConflict
 	case s.Name != p.Space.Name || s.Owner != p.Space.Owner:
 		return Invalid
 	}
-	s.Title, s.Copies, s.Listed = p.Space.Title, p.Space.Copies, p.Space.Listed
+	s.Title, s.Copies, s.IsSharedFolder = p.Space.Title, p.Space.Copies, p.Space.IsSharedFolder
 	t.putSpace(s)
 	return Done
 }
 
-func (s *SetPlacement) apply(t *txn) Code {
+func (s *SetPlacement) apply(t *txn) ResultCode {
 	old, ok := t.Placement(s.Shard)
 	switch {
 	case !ok:
-		return Missing
-	case old.Version != s.If:
-		return Changed
-	case len(s.Replicas) == 0 || s.Next < old.Next || old.Loss != nil:
+		return NotFound
+	case old.Version != s.IfVersion:
+		return VersionConflict
+	case len(s.Replicas) == 0 || s.NextReplicaID < old.NextReplicaID || old.Lost != nil:
 		return Invalid
 	}
-	stays := map[placement.Replica]bool{}
+	existing := map[placement.Replica]bool{}
 	for _, r := range old.Replicas {
-		stays[placement.Replica{ID: r.ID, Box: r.Box}] = true
+		existing[placement.Replica{ID: r.ID, Box: r.Box}] = true
 	}
 	for _, r := range s.Replicas {
 		switch {
-		case stays[placement.Replica{ID: r.ID, Box: r.Box}]:
-		case r.ID < old.Next: // Invariant: a replica ID never names another replica.
+		case existing[placement.Replica{ID: r.ID, Box: r.Box}]:
+		case r.ID < old.NextReplicaID: // Invariant: a replica ID never names another replica.
 			return Invalid
-		case !t.active(r.Box):
-			return Stranger
+		case !t.isActiveBox(r.Box):
+			return InactiveBox
 		}
 	}
-	t.putPlacement(s.Shard, Placement{Replicas: s.Replicas, Next: s.Next, Era: old.Era, Begins: old.Begins, Anew: old.Anew})
+	t.putPlacement(s.Shard, Placement{Replicas: s.Replicas, NextReplicaID: s.NextReplicaID, Era: old.Era, EraFirstReplica: old.EraFirstReplica, LastResetEra: old.LastResetEra})
 	return Done
 }
 
-func (e *Entry) apply(t *txn) Code {
-	t.note(*e)
+func (e *Event) apply(t *txn) ResultCode {
+	t.logEvent(*e)
 	return Done
 }

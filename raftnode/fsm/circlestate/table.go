@@ -18,46 +18,46 @@ const (
 	tableSpaces       = 0x44 // shard → Space
 	tableSpaceNames   = 0x45 // name → shard
 	tablePlacements   = 0x46 // shard → Placement
-	tableBoxes        = 0x47 // box ID → BoxSettings
+	tableBoxSettings  = 0x47 // box ID → BoxSettings
 	tableInvites      = 0x48 // hash → Invite
 	tablePetitions    = 0x49 // SHA-256 of the change's body → Petition
-	tableDiary        = 0x4a // number → Entry
-	tableCommands     = 0x4b // command ID → remembered
-	tableOrder        = 0x4c // number → command ID
-	tableSealed       = 0x58 // name → Sealed
+	tableEvents       = 0x4a // number → Entry
+	tableOutcomes     = 0x4b // command ID → remembered
+	tableCommandOrder = 0x4c // number → command ID
+	tableSealedValues = 0x58 // name → Sealed
 	tableLeases       = 0x59 // name → Lease
-	tableTally        = 0x5a // sealedTally
+	tableSealedTotals = 0x5a // sealedTotals
 
 	// From level 2 on.
-	tableNextKeys   = 0x57 // account ID → NextKey
-	tableLinks      = 0x4d // shard, hash → Link
-	tableLinkHashes = 0x4e // hash → shard
-	tableDomains    = 0x4f // domain → shard
-	tableTrails     = 0x50 // shard, matter → Trail
-	tableRemoved    = 0x51 // shard → shard
-	tablePartings   = 0x60 // number of the change → Parting
-	tableSides      = 0x61 // account ID → Side
-	tableEngagement = 0x70 // Engagement
-	tableMarriages  = 0x71 // number → Marriage
+	tablePendingKeys     = 0x57 // account ID → PendingKeeperKey
+	tableLinks           = 0x4d // shard, hash → Link
+	tableLinkHashes      = 0x4e // hash → shard
+	tableDomains         = 0x4f // domain → shard
+	tableChangeHistories = 0x50 // shard, matter → Trail
+	tablePurgedSpaces    = 0x51 // shard → shard
+	tableCircleSplits    = 0x60 // number of the change → Parting
+	tableSideChoices     = 0x61 // account ID → Side
+	tablePendingMerge    = 0x70 // Engagement
+	tableCompletedMerges = 0x71 // number → Marriage
 
 	// From level 3 on.
-	tableOrigins = 0x72 // kind, account ID, ID → Origin
+	tableCredentialOrigins = 0x72 // kind, account ID, ID → Origin
 )
 
-// meta counts what the tables hold.
-type meta struct {
-	// Roster is the length of the chain.
-	Roster uint64 `cbor:"1,keyasint,omitempty"`
-	// Diary and Commands number the next rows.
-	Diary    uint64 `cbor:"2,keyasint,omitempty"`
-	Commands uint64 `cbor:"3,keyasint,omitempty"`
-	Accounts uint64 `cbor:"4,keyasint,omitempty"` // not removed
-	Spaces   uint64 `cbor:"5,keyasint,omitempty"`
-	Invites  uint64 `cbor:"6,keyasint,omitempty"`
-	// Petitions counts open ones.
-	Petitions uint64 `cbor:"7,keyasint,omitempty"`
-	// Formats is the level that every active box can read. It never falls.
-	Formats uint64 `cbor:"8,keyasint,omitempty"`
+// stateMeta counts what the tables hold.
+type stateMeta struct {
+	// RosterLen is the length of the chain.
+	RosterLen uint64 `cbor:"1,keyasint,omitempty"`
+	// NextEvent and Commands number the next rows.
+	NextEvent    uint64 `cbor:"2,keyasint,omitempty"`
+	NextCommand  uint64 `cbor:"3,keyasint,omitempty"`
+	AccountCount uint64 `cbor:"4,keyasint,omitempty"` // not removed
+	SpaceCount   uint64 `cbor:"5,keyasint,omitempty"`
+	InviteCount  uint64 `cbor:"6,keyasint,omitempty"`
+	// PetitionCount counts open ones.
+	PetitionCount uint64 `cbor:"7,keyasint,omitempty"`
+	// FormatLevel is the level that every active box can read. It never falls.
+	FormatLevel uint64 `cbor:"8,keyasint,omitempty"`
 }
 
 // rosterRow holds a change and the head of the chain after it, so that a longer
@@ -67,7 +67,7 @@ type rosterRow struct {
 	Head   [32]byte      `cbor:"2,keyasint"`
 }
 
-type remembered struct {
+type outcomeRow struct {
 	Outcome Outcome `cbor:"1,keyasint"`
 }
 
@@ -78,12 +78,12 @@ func accountNameKey(name string) []byte     { return textKey(tableAccountNames, 
 func spaceKey(id ident.ShardID) []byte      { return numberKey(tableSpaces, uint64(id)) }
 func spaceNameKey(name string) []byte       { return textKey(tableSpaceNames, name) }
 func placementKey(id ident.ShardID) []byte  { return numberKey(tablePlacements, uint64(id)) }
-func boxKey(id ident.BoxID) []byte          { return textKey(tableBoxes, string(id)) }
+func boxSettingsKey(id ident.BoxID) []byte  { return textKey(tableBoxSettings, string(id)) }
 func inviteKey(hash [32]byte) []byte        { return append([]byte{tableInvites}, hash[:]...) }
 func petitionKey(hash [32]byte) []byte      { return append([]byte{tablePetitions}, hash[:]...) }
-func diaryKey(n uint64) []byte              { return numberKey(tableDiary, n) }
-func commandKey(id [16]byte) []byte         { return append([]byte{tableCommands}, id[:]...) }
-func orderKey(n uint64) []byte              { return numberKey(tableOrder, n) }
+func eventKey(n uint64) []byte              { return numberKey(tableEvents, n) }
+func outcomeKey(id [16]byte) []byte         { return append([]byte{tableOutcomes}, id[:]...) }
+func commandOrderKey(n uint64) []byte       { return numberKey(tableCommandOrder, n) }
 func textKey(table byte, s string) []byte   { return append([]byte{table}, s...) }
 func numberKey(table byte, n uint64) []byte { return binary.BigEndian.AppendUint64([]byte{table}, n) }
 

@@ -14,24 +14,24 @@ import (
 // View reads the directory. What it returns is the caller's own. A record that
 // cannot be decoded counts as missing and is told by Err.
 type View struct {
-	r    kv.Reader
-	memo *memo
-	bad  *error
+	r        kv.Reader
+	rosters  *rosterCache
+	firstErr *error
 }
 
-// Err returns ErrDamaged with the first record that could not be read, nil when
+// Err returns ErrCorruptRecord with the first record that could not be read, nil when
 // there was none.
-func (v View) Err() error { return *v.bad }
+func (v View) Err() error { return *v.firstErr }
 
-func (v View) damaged(key []byte, err error) {
-	if *v.bad == nil {
-		*v.bad = fmt.Errorf("%w %x: %v", ErrDamaged, key, err)
+func (v View) reportCorruption(key []byte, err error) {
+	if *v.firstErr == nil {
+		*v.firstErr = fmt.Errorf("%w %x: %v", ErrCorruptRecord, key, err)
 	}
 }
 
 func (v View) has(key []byte) bool { return v.r.Get(key) != nil }
 
-func (v View) count(prefix []byte) (n int) {
+func (v View) countKeys(prefix []byte) (n int) {
 	for range v.r.Scan(prefix, nil) {
 		n++
 	}
@@ -48,18 +48,18 @@ func (v View) get(key []byte, record any) bool {
 
 func (v View) decode(key, b []byte, record any) bool {
 	if err := wire.Unmarshal(b, record); err != nil {
-		v.damaged(key, err)
+		v.reportCorruption(key, err)
 		return false
 	}
 	return true
 }
 
-func (v View) readMeta() (m meta) {
+func (v View) readMeta() (m stateMeta) {
 	v.get(metaKey(), &m)
 	return m
 }
 
-func scan[T any](v View, table byte) iter.Seq2[[]byte, T] {
+func scanTable[T any](v View, table byte) iter.Seq2[[]byte, T] {
 	return func(yield func([]byte, T) bool) {
 		for key, b := range v.r.Scan([]byte{table}, nil) {
 			var record T
@@ -70,8 +70,8 @@ func scan[T any](v View, table byte) iter.Seq2[[]byte, T] {
 	}
 }
 
-func all[T any](v View, table byte) (list []T) {
-	for _, record := range scan[T](v, table) {
+func allRecords[T any](v View, table byte) (list []T) {
+	for _, record := range scanTable[T](v, table) {
 		list = append(list, record)
 	}
 	return list
@@ -79,16 +79,16 @@ func all[T any](v View, table byte) (list []T) {
 
 // Roster returns who belongs to the circle, nil before it is founded.
 func (v View) Roster() *roster.State {
-	s, err := v.memo.state(v, v.readMeta().Roster)
+	s, err := v.rosters.load(v, v.readMeta().RosterLen)
 	if err != nil {
-		v.damaged([]byte{tableRoster}, err)
+		v.reportCorruption([]byte{tableRoster}, err)
 	}
 	return s
 }
 
-// Changes returns the chain from position from (zero is the first change), at
+// RosterChanges returns the chain from position from (zero is the first change), at
 // most limit changes.
-func (v View) Changes(from uint64, limit int) (list []roster.Change) {
+func (v View) RosterChanges(from uint64, limit int) (list []roster.Change) {
 	for key, b := range v.r.Scan([]byte{tableRoster}, rosterKey(from)) {
 		var row rosterRow
 		if len(list) == limit || !v.decode(key, b, &row) {
@@ -116,7 +116,7 @@ func (v View) AccountByName(name string) (Account, bool) {
 }
 
 // Accounts returns all accounts, also removed ones, ordered by ID.
-func (v View) Accounts() []Account { return all[Account](v, tableAccounts) }
+func (v View) Accounts() []Account { return allRecords[Account](v, tableAccounts) }
 
 // Space returns a space by its shard.
 func (v View) Space(id ident.ShardID) (Space, bool) {
@@ -135,7 +135,7 @@ func (v View) SpaceByName(name string) (Space, bool) {
 }
 
 // Spaces returns all spaces, ordered by shard.
-func (v View) Spaces() []Space { return all[Space](v, tableSpaces) }
+func (v View) Spaces() []Space { return allRecords[Space](v, tableSpaces) }
 
 // Placement returns which boxes hold a shard.
 func (v View) Placement(id ident.ShardID) (Placement, bool) {
@@ -147,7 +147,7 @@ func (v View) Placement(id ident.ShardID) (Placement, bool) {
 // Placements yields the placement of every shard, the circle shard first.
 func (v View) Placements() iter.Seq2[ident.ShardID, Placement] {
 	return func(yield func(ident.ShardID, Placement) bool) {
-		for key, p := range scan[Placement](v, tablePlacements) {
+		for key, p := range scanTable[Placement](v, tablePlacements) {
 			if len(key) == 8 && !yield(ident.ShardID(binary.BigEndian.Uint64(key)), p) {
 				return
 			}
@@ -158,12 +158,12 @@ func (v View) Placements() iter.Seq2[ident.ShardID, Placement] {
 // BoxSettings returns what the keeper of a box decided, zero when nothing was.
 func (v View) BoxSettings(box ident.BoxID) BoxSettings {
 	var s BoxSettings
-	v.get(boxKey(box), &s)
+	v.get(boxSettingsKey(box), &s)
 	return s
 }
 
 // Petitions returns the changes that wait for signatures.
-func (v View) Petitions() []Petition { return all[Petition](v, tablePetitions) }
+func (v View) Petitions() []Petition { return allRecords[Petition](v, tablePetitions) }
 
 // Invite returns an open invite by the hash of its secret; the caller judges Expires.
 func (v View) Invite(hash [32]byte) (Invite, bool) {
@@ -173,13 +173,13 @@ func (v View) Invite(hash [32]byte) (Invite, bool) {
 }
 
 // Invites returns all open invites.
-func (v View) Invites() []Invite { return all[Invite](v, tableInvites) }
+func (v View) Invites() []Invite { return allRecords[Invite](v, tableInvites) }
 
-// Diary returns the newest rows, at most limit, the newest first.
-func (v View) Diary(limit int) (list []Entry) {
-	for n := v.readMeta().Diary; n > 0 && len(list) < limit; n-- {
-		var e Entry
-		if !v.get(diaryKey(n-1), &e) {
+// Events returns the newest rows, at most limit, the newest first.
+func (v View) Events(limit int) (list []Event) {
+	for n := v.readMeta().NextEvent; n > 0 && len(list) < limit; n-- {
+		var e Event
+		if !v.get(eventKey(n-1), &e) {
 			break
 		}
 		list = append(list, e)
@@ -187,13 +187,13 @@ func (v View) Diary(limit int) (list []Entry) {
 	return list
 }
 
-// Formats returns the level of stored and sent formats that every active box can
+// StoredLevel returns the level of stored and sent formats that every active box can
 // read; zero is the level of the first release.
-func (v View) Formats() uint64 { return v.readMeta().Formats }
+func (v View) StoredLevel() uint64 { return v.readMeta().FormatLevel }
 
-// Outcome returns what became of a command, if it is among the last MaxCommands.
+// Outcome returns what became of a command, if it is among the last MaxRememberedCommands.
 func (v View) Outcome(id [16]byte) (Outcome, bool) {
-	var r remembered
-	ok := v.get(commandKey(id), &r)
+	var r outcomeRow
+	ok := v.get(outcomeKey(id), &r)
 	return r.Outcome, ok
 }

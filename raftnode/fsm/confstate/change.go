@@ -13,8 +13,8 @@ import (
 	"redhen/provision/wire"
 )
 
-// ChangeOf returns the change of membership that an entry brings, nil for any other entry.
-func ChangeOf(e *pb.Entry) (*pb.ConfChangeV2, error) {
+// DecodeConfChange returns the change of membership that an entry brings, nil for any other entry.
+func DecodeConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	cc, v1 := &pb.ConfChangeV2{}, &pb.ConfChange{}
 	var err error
 	switch e.GetType() {
@@ -32,26 +32,26 @@ func ChangeOf(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	return cc, nil
 }
 
-// After returns the membership after a conf change whose context names the boxes
+// ApplyChange returns the membership after a conf change whose context names the boxes
 // of replicas that it adds. It is what raft itself computes (confchange.Changer).
-func (m Set) After(cc *pb.ConfChangeV2, index uint64) (Set, error) {
+func (m Membership) ApplyChange(cc *pb.ConfChangeV2, index uint64) (Membership, error) {
 	var added map[ident.ReplicaID]ident.BoxID
 	if len(cc.GetContext()) > 0 {
 		if err := wire.Unmarshal(cc.GetContext(), &added); err != nil {
 			return m, fmt.Errorf("conf change context: %w", err)
 		}
 	}
-	conf, err := nextConf(m.Conf, cc, index)
+	conf, err := nextConfState(m.RaftConf, cc, index)
 	if err != nil {
 		return m, err
 	}
-	next := Set{Conf: conf, Boxes: maps.Clone(m.Boxes), Era: m.Era}
-	maps.Copy(next.Boxes, added)
-	maps.DeleteFunc(next.Boxes, func(id ident.ReplicaID, _ ident.BoxID) bool { return !next.Has(id) })
+	next := Membership{RaftConf: conf, BoxByReplica: maps.Clone(m.BoxByReplica), Era: m.Era}
+	maps.Copy(next.BoxByReplica, added)
+	maps.DeleteFunc(next.BoxByReplica, func(id ident.ReplicaID, _ ident.BoxID) bool { return !next.HasReplica(id) })
 	return next, nil
 }
 
-func nextConf(conf *pb.ConfState, cc *pb.ConfChangeV2, index uint64) (*pb.ConfState, error) {
+func nextConfState(conf *pb.ConfState, cc *pb.ConfChangeV2, index uint64) (*pb.ConfState, error) {
 	chg := confchange.Changer{Tracker: tracker.MakeProgressTracker(1, 0), LastIndex: index}
 	cfg, progress, err := confchange.Restore(chg, conf)
 	if err != nil {

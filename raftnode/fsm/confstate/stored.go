@@ -19,13 +19,13 @@ var (
 )
 
 // Read reads the membership; a state without one has no members.
-func Read(r kv.Reader) (Set, error) {
-	m := None()
-	if err := proto.Unmarshal(r.Get(keyConfState), m.Conf); err != nil {
+func Read(r kv.Reader) (Membership, error) {
+	m := EmptyMembership()
+	if err := proto.Unmarshal(r.Get(keyConfState), m.RaftConf); err != nil {
 		return m, fmt.Errorf("members: %w", err)
 	}
 	if b := r.Get(keyMembers); b != nil {
-		if err := wire.Unmarshal(b, &m.Boxes); err != nil {
+		if err := wire.Unmarshal(b, &m.BoxByReplica); err != nil {
 			return m, fmt.Errorf("members: %w", err)
 		}
 	}
@@ -36,13 +36,13 @@ func Read(r kv.Reader) (Set, error) {
 }
 
 // Write stores the membership, in the same bytes at every box.
-func (m Set) Write(tx kv.Writer) error {
-	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(m.Conf)
+func (m Membership) Write(tx kv.Writer) error {
+	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(m.RaftConf)
 	if err != nil {
 		return fmt.Errorf("members: %w", err)
 	}
 	tx.Put(keyConfState, b)
-	tx.Put(keyMembers, wire.MustMarshal(m.Boxes))
+	tx.Put(keyMembers, wire.MustMarshal(m.BoxByReplica))
 	if m.Era > 0 {
 		tx.Put(keyEra, binary.BigEndian.AppendUint64(nil, m.Era))
 	}

@@ -18,19 +18,19 @@ type Kind uint8
 
 // The kinds.
 const (
-	Write   Kind = 1 // catalog.Write, of a space
-	Command Kind = 2 // directory.Command, of the circle shard
+	KindWrite   Kind = 1 // catalog.Write, of a space
+	KindCommand Kind = 2 // directory.Command, of the circle shard
 )
 
-// Max is the largest entry in bytes: a write with its inline content, its
+// MaxSize is the largest entry in bytes: a write with its inline content, its
 // properties and its chunk list.
-const Max = 1 << 20
+const MaxSize = 1 << 20
 
 // Entry is what stands in the log of a shard, behind raft's own header.
 type Entry struct {
-	Kind    Kind              `cbor:"1,keyasint"`
-	Body    []byte            `cbor:"2,keyasint"`
-	Holders []ident.ReplicaID `cbor:"3,keyasint,omitempty"` // replicas that hold every chunk of the write, synced
+	Kind         Kind              `cbor:"1,keyasint"`
+	Body         []byte            `cbor:"2,keyasint"`
+	ChunkHolders []ident.ReplicaID `cbor:"3,keyasint,omitempty"` // replicas that hold every chunk of the write, synced
 }
 
 // Encode returns the bytes for the log.
@@ -39,34 +39,34 @@ func (e Entry) Encode() []byte { return wire.MustMarshal(e) }
 // Decode reads them, within the limits.
 func Decode(b []byte) (Entry, error) {
 	var e Entry
-	if len(b) > Max {
+	if len(b) > MaxSize {
 		return e, fmt.Errorf("entry of %d bytes: %w", len(b), wire.ErrTooLarge)
 	}
 	if err := wire.Unmarshal(b, &e); err != nil {
 		return e, fmt.Errorf("entry: %w", err)
 	}
-	if len(e.Holders) > confstate.Max {
-		return e, fmt.Errorf("entry with %d holders: %w", len(e.Holders), wire.ErrTooLarge)
+	if len(e.ChunkHolders) > confstate.MaxReplicas {
+		return e, fmt.Errorf("entry with %d holders: %w", len(e.ChunkHolders), wire.ErrTooLarge)
 	}
 	return e, nil
 }
 
-// WriteOf returns the write of an entry. It is false for any other entry, also for one that cannot be read.
-func WriteOf(e *pb.Entry) (catalog.Write, bool) {
+// ExtractWrite returns the write of an entry. It is false for any other entry, also for one that cannot be read.
+func ExtractWrite(e *pb.Entry) (catalog.Write, bool) {
 	body, err := Decode(e.GetData())
-	if e.GetType() != pb.EntryNormal || err != nil || body.Kind != Write {
+	if e.GetType() != pb.EntryNormal || err != nil || body.Kind != KindWrite {
 		return catalog.Write{}, false
 	}
 	w, err := catalog.DecodeWrite(body.Body)
 	return w, err == nil
 }
 
-// Detached returns the write of an entry, if it is one, to be offered outside its log. What it built on may be lost: it waits for nothing.
-func Detached(e *pb.Entry) []catalog.Write {
-	w, ok := WriteOf(e)
+// ExtractStandaloneWrites returns the write of an entry, if it is one, to be offered outside its log. What it built on may be lost: it waits for nothing.
+func ExtractStandaloneWrites(e *pb.Entry) []catalog.Write {
+	w, ok := ExtractWrite(e)
 	if !ok {
 		return nil
 	}
-	w.After, w.Floor = nil, 0
+	w.DependsOn, w.DedupFloor = nil, 0
 	return []catalog.Write{w}
 }

@@ -11,14 +11,14 @@ import (
 )
 
 func FuzzDecodeEntry(f *testing.F) {
-	f.Add(Entry{Kind: Write, Body: []byte{1}, Holders: []ident.ReplicaID{1, 2}}.Encode())
+	f.Add(Entry{Kind: KindWrite, Body: []byte{1}, ChunkHolders: []ident.ReplicaID{1, 2}}.Encode())
 	f.Add(Entry{Kind: 99}.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := Decode(b)
 		if err != nil {
 			return
 		}
-		if len(e.Holders) > confstate.Max {
+		if len(e.ChunkHolders) > confstate.MaxReplicas {
 			t.Fatal("over the limit")
 		}
 		again, err := Decode(e.Encode())
@@ -28,11 +28,11 @@ func FuzzDecodeEntry(f *testing.F) {
 	})
 }
 
-func TestEntriesAreBounded(t *testing.T) {
-	if _, err := Decode(make([]byte, Max+1)); !errors.Is(err, wire.ErrTooLarge) {
+func TestDecode_RejectsOversizedEntries(t *testing.T) {
+	if _, err := Decode(make([]byte, MaxSize+1)); !errors.Is(err, wire.ErrTooLarge) {
 		t.Errorf("an entry over the limit: %v", err)
 	}
-	many := Entry{Kind: Write, Holders: make([]ident.ReplicaID, confstate.Max+1)}
+	many := Entry{Kind: KindWrite, ChunkHolders: make([]ident.ReplicaID, confstate.MaxReplicas+1)}
 	if _, err := Decode(many.Encode()); !errors.Is(err, wire.ErrTooLarge) {
 		t.Errorf("an entry with too many holders: %v", err)
 	}

@@ -13,5 +13,5 @@ func (p Position) Compare(o Position) int {
 	return cmp.Or(cmp.Compare(p.Term, o.Term), cmp.Compare(p.Index, o.Index))
 }
 
-// Reaches reports whether a log that ends at p is as new as one that ends at o.
-func (p Position) Reaches(o Position) bool { return p.Compare(o) >= 0 }
+// IsAtLeast reports whether a log that ends at p is as new as one that ends at o.
+func (p Position) IsAtLeast(o Position) bool { return p.Compare(o) >= 0 }

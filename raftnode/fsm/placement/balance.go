@@ -7,19 +7,23 @@ import (
 	"redhen/provision/ident"
 )
 
-// replicaWeight is what a replica weighs beside its bytes, so that empty spaces spread, too.
-const replicaWeight = 1 << 20
+// replicaBaseWeight is what a replica weighs beside its bytes, so that empty spaces spread, too.
+const replicaBaseWeight = 1 << 20
 
-func (s Space) weight() int64 { return s.Bytes + replicaWeight }
+func (s Space) loadWeight() int64 { return s.Bytes + replicaBaseWeight }
 
-func (b *load) weight() int64 { return max(b.placed, b.Used) + int64(b.replicas)*replicaWeight }
+func (b *boxLoad) loadWeight() int64 {
+	return max(b.placedBytes, b.OthersUsedBytes) + int64(b.replicaCount)*replicaBaseWeight
+}
 
-// planned is weight without what the box holds beyond the plan.
-func (b *load) planned() int64 { return b.placed + int64(b.replicas)*replicaWeight }
+// plannedWeight is weight without what the box holds beyond the plan.
+func (b *boxLoad) plannedWeight() int64 {
+	return b.placedBytes + int64(b.replicaCount)*replicaBaseWeight
+}
 
 // houseWeight sums a measure over the active boxes of a house.
-func (p *planner) houseWeight(house ident.HouseID, measure func(*load) int64) (sum int64) {
-	for _, b := range p.sorted {
+func (p *planner) houseWeight(house ident.HouseID, measure func(*boxLoad) int64) (sum int64) {
+	for _, b := range p.sortedBoxes {
 		if b.House == house && b.Active {
 			sum += measure(b)
 		}
@@ -27,9 +31,9 @@ func (p *planner) houseWeight(house ident.HouseID, measure func(*load) int64) (s
 	return sum
 }
 
-// First returns where a new space begins, given the spaces that exist; none if no box takes it.
-func First(boxes []Box, spaces []Space, fresh Space) []Replica {
-	c, _ := newPlanner(boxes, spaces).space(fresh)
+// PlaceNewSpace returns where a new space begins, given the spaces that exist; none if no box takes it.
+func PlaceNewSpace(boxes []Box, spaces []Space, newSpace Space) []Replica {
+	c, _ := newPlanner(boxes, spaces).planShard(newSpace)
 	return c.Replicas
 }
 
@@ -42,26 +46,26 @@ func First(boxes []Box, spaces []Space, fresh Space) []Replica {
 func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 	p := newPlanner(boxes, spaces)
 	houses := map[ident.HouseID]int64{}
-	for _, b := range p.sorted {
-		houses[b.House] = p.houseWeight(b.House, (*load).planned)
+	for _, b := range p.sortedBoxes {
+		houses[b.House] = p.houseWeight(b.House, (*boxLoad).plannedWeight)
 	}
 	var bestGain [3]int64
 	for _, s := range spaces {
 		for i, r := range s.Replicas {
 			from := p.boxes[r.Box]
-			if s.ID == ident.CircleShard || r.Role != Voter || from == nil || s.home(from) {
+			if s.ID == ident.CircleShard || r.Role != Voter || from == nil || s.isOwnersBox(from) {
 				continue
 			}
-			for _, to := range p.sorted {
+			for _, to := range p.sortedBoxes {
 				more, less := houses[from.House], houses[to.House]
-				gain := [3]int64{more - less, s.weight(), from.planned() - to.planned()}
+				gain := [3]int64{more - less, s.loadWeight(), from.plannedWeight() - to.plannedWeight()}
 				if from.House == to.House {
-					more, less = from.planned(), to.planned()
+					more, less = from.plannedWeight(), to.plannedWeight()
 				}
-				if 4*more > 5*less && more-less >= 2*s.weight() && slices.Compare(gain[:], bestGain[:]) > 0 && p.takesMoved(s, from, to) {
-					replicas := append(slices.Delete(slices.Clone(s.Replicas), i, i+1), Replica{ID: s.Next, Box: to.ID, Role: Voter})
-					slices.SortFunc(replicas, byID)
-					best, bestGain, ok = Change{Shard: s.ID, Replicas: replicas, Next: s.Next + 1, Why: "spreads the load"}, gain, true
+				if 4*more > 5*less && more-less >= 2*s.loadWeight() && slices.Compare(gain[:], bestGain[:]) > 0 && p.canMoveReplica(s, from, to) {
+					replicas := append(slices.Delete(slices.Clone(s.Replicas), i, i+1), Replica{ID: s.NextReplicaID, Box: to.ID, Role: Voter})
+					slices.SortFunc(replicas, compareReplicaIDs)
+					best, bestGain, ok = Change{Shard: s.ID, Replicas: replicas, NextReplicaID: s.NextReplicaID + 1, Reason: "spreads the load"}, gain, true
 				}
 			}
 		}
@@ -69,15 +73,15 @@ func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 	return best, ok
 }
 
-// takesMoved reports whether a copy may move to a box for the sake of balance.
-func (p *planner) takesMoved(s Space, from, to *load) bool {
+// canMoveReplica reports whether a copy may move to a box for the sake of balance.
+func (p *planner) canMoveReplica(s Space, from, to *boxLoad) bool {
 	sharesHouse := slices.ContainsFunc(s.Replicas, func(r Replica) bool {
 		b := p.boxes[r.Box]
 		return r.Box == to.ID || b != nil && b != from && b.House == to.House && to.House != from.House
 	})
-	room := cmp.Or(to.Disk-to.Reserved, 1<<62)
-	if to.Given > 0 {
-		room = min(room, to.Given)
+	capacity := cmp.Or(to.DiskCapacity-to.KeeperReserve, 1<<62)
+	if to.OthersQuota > 0 {
+		capacity = min(capacity, to.OthersQuota)
 	}
-	return !sharesHouse && to.willing(s) && to.standing(s) == invites && to.placed+s.Bytes <= room/2
+	return !sharesHouse && to.isWillingToHost(s) && to.capacityFitFor(s) == fitsEasily && to.placedBytes+s.Bytes <= capacity/2
 }

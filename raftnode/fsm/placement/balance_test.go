@@ -9,34 +9,34 @@ import (
 	"redhen/provision/ident"
 )
 
-// boxesIn returns one box for each letter, in the house of that name.
-func boxesIn(houses string) (boxes []Box) {
+// boxesInHouses returns one box for each letter, in the house of that name.
+func boxesInHouses(houses string) (boxes []Box) {
 	for i, h := range houses {
-		boxes = append(boxes, Box{ID: ident.BoxID(fmt.Sprint("box", i)), House: ident.HouseID(h), Active: true, Disk: 1 << 40})
+		boxes = append(boxes, Box{ID: ident.BoxID(fmt.Sprint("box", i)), House: ident.HouseID(h), Active: true, DiskCapacity: 1 << 40})
 	}
 	return boxes
 }
 
-func (c *circle) addSpaces(n int, bytes int64) {
+func (c *simCircle) addSpaces(n int, bytes int64) {
 	for i := range n {
 		s := Space{ID: ident.ShardID(10 + i), Owner: ident.AccountID(fmt.Sprint("P", i))}
-		s.Replicas = First(c.boxes, c.spaces, s)
-		s.Next, s.Bytes = nextOf(s.Replicas), bytes
+		s.Replicas = PlaceNewSpace(c.boxes, c.spaces, s)
+		s.NextReplicaID, s.Bytes = nextReplicaIDAfter(s.Replicas), bytes
 		c.spaces = append(c.spaces, s)
-		c.settle()
+		c.planUntilStable()
 	}
 }
 
-func (c *circle) settle() {
+func (c *simCircle) planUntilStable() {
 	for changes := Plan(c.boxes, c.spaces); len(changes) > 0; changes = Plan(c.boxes, c.spaces) {
-		c.carryOut(changes)
+		c.applyChanges(changes)
 	}
 }
 
 // checkSpread wants each space in three houses, every box in use, and the houses within a factor of 1.5.
-func (c *circle) checkSpread(t *testing.T, even bool) {
+func (c *simCircle) checkSpread(t *testing.T, even bool) {
 	t.Helper()
-	boxes, perHouse, perBox := c.active(), map[ident.HouseID]int{}, map[ident.BoxID]int{}
+	boxes, perHouse, perBox := c.activeBoxes(), map[ident.HouseID]int{}, map[ident.BoxID]int{}
 	for _, s := range c.spaces {
 		houses := map[ident.HouseID]bool{}
 		for _, r := range s.Replicas {
@@ -45,7 +45,7 @@ func (c *circle) checkSpread(t *testing.T, even bool) {
 			perBox[r.Box]++
 		}
 		if len(houses) != DefaultCopies || len(s.Replicas) != DefaultCopies {
-			t.Fatalf("space %d is at %s", s.ID, format(s.Replicas))
+			t.Fatalf("space %d is at %s", s.ID, formatReplicas(s.Replicas))
 		}
 	}
 	counts := slices.Collect(maps.Values(perHouse))
@@ -54,21 +54,21 @@ func (c *circle) checkSpread(t *testing.T, even bool) {
 	}
 }
 
-func TestFirst_SpreadsNewSpaces(t *testing.T) {
-	c := &circle{boxes: boxesIn("ABCDEAB")}
+func TestPlaceNewSpace_SpreadsEvenly(t *testing.T) {
+	c := &simCircle{boxes: boxesInHouses("ABCDEAB")}
 	c.addSpaces(30, 0)
 	c.checkSpread(t, true)
 }
 
 func TestRebalance_FillsAddedBoxes(t *testing.T) {
 	for _, bytes := range []int64{0, 5 << 30} {
-		all := boxesIn("ABCDEAB")
-		c := &circle{boxes: all[:3]}
+		all := boxesInHouses("ABCDEAB")
+		c := &simCircle{boxes: all[:3]}
 		c.addSpaces(30, bytes)
 		c.boxes = all
 		moves := 0
 		for move, ok := Rebalance(c.boxes, c.spaces); ok; move, ok = Rebalance(c.boxes, c.spaces) {
-			if c.carryOut([]Change{move}); len(Plan(c.boxes, c.spaces)) > 0 {
+			if c.applyChanges([]Change{move}); len(Plan(c.boxes, c.spaces)) > 0 {
 				t.Fatalf("the plan undoes the move of space %d", move.Shard)
 			}
 			if c.checkSpread(t, false); moves > 90 {
@@ -80,14 +80,14 @@ func TestRebalance_FillsAddedBoxes(t *testing.T) {
 	}
 }
 
-func TestRebalance_RespectsKeepers(t *testing.T) {
-	all := boxesIn("ABCD")
+func TestRebalance_RespectsRefusalsAndLimits(t *testing.T) {
+	all := boxesInHouses("ABCD")
 	for name, limit := range map[string]func(*Box){
-		"refusal":    func(b *Box) { b.Refuses = []ident.AccountID{"P0", "P1", "P2", "P3"} },
-		"given room": func(b *Box) { b.Given = 1 << 30 },
-		"small disk": func(b *Box) { b.Disk = 1 << 30 },
+		"refusal":    func(b *Box) { b.RefusedAccounts = []ident.AccountID{"P0", "P1", "P2", "P3"} },
+		"given room": func(b *Box) { b.OthersQuota = 1 << 30 },
+		"small disk": func(b *Box) { b.DiskCapacity = 1 << 30 },
 	} {
-		c := &circle{boxes: all[:3]}
+		c := &simCircle{boxes: all[:3]}
 		c.addSpaces(4, 1<<30)
 		c.boxes = slices.Clone(all)
 		if _, ok := Rebalance(c.boxes, c.spaces); !ok {
@@ -95,7 +95,7 @@ func TestRebalance_RespectsKeepers(t *testing.T) {
 		}
 		limit(&c.boxes[3])
 		if move, ok := Rebalance(c.boxes, c.spaces); ok {
-			t.Errorf("%s: moves to %s", name, format(move.Replicas))
+			t.Errorf("%s: moves to %s", name, formatReplicas(move.Replicas))
 		}
 	}
 }

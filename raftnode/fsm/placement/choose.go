@@ -7,119 +7,119 @@ import (
 	"redhen/provision/ident"
 )
 
-// choice is a selection of boxes for one space, while it grows.
-type choice struct {
-	want   int
-	boxes  []*load
-	houses map[ident.HouseID]bool
+// boxSelection is a selection of boxes for one space, while it grows.
+type boxSelection struct {
+	targetCount int
+	boxes       []*boxLoad
+	houses      map[ident.HouseID]bool
 }
 
-func (c *choice) full() bool { return len(c.boxes) >= c.want }
+func (c *boxSelection) isComplete() bool { return len(c.boxes) >= c.targetCount }
 
-func (c *choice) has(b *load) bool { return slices.Contains(c.boxes, b) }
+func (c *boxSelection) contains(b *boxLoad) bool { return slices.Contains(c.boxes, b) }
 
-func (c *choice) take(b *load) {
-	if !c.full() && !c.has(b) {
+func (c *boxSelection) add(b *boxLoad) {
+	if !c.isComplete() && !c.contains(b) {
 		c.boxes = append(c.boxes, b)
 		c.houses[b.House] = true
 	}
 }
 
-// takeNewHouses takes the first box of each house that has none yet.
-func (c *choice) takeNewHouses(bs []*load) {
+// addOnePerNewHouse takes the first box of each house that has none yet.
+func (c *boxSelection) addOnePerNewHouse(bs []*boxLoad) {
 	for _, b := range bs {
 		if !c.houses[b.House] {
-			c.take(b)
+			c.add(b)
 		}
 	}
 }
 
-func (c *choice) takeAll(bs []*load) {
+func (c *boxSelection) addAll(bs []*boxLoad) {
 	for _, b := range bs {
-		c.take(b)
+		c.add(b)
 	}
 }
 
-// choose returns the boxes that should hold s, none when nothing can be improved.
-func (p *planner) choose(s Space) []*load {
-	kept, over, fresh := p.sort(s)
-	c := &choice{want: s.copies(), houses: map[ident.HouseID]bool{}}
-	for _, bs := range [][]*load{kept, over, fresh} {
-		if i := slices.IndexFunc(bs, s.home); i >= 0 && len(c.boxes) == 0 {
-			c.take(bs[i])
+// selectBoxes returns the boxes that should hold s, none when nothing can be improved.
+func (p *planner) selectBoxes(s Space) []*boxLoad {
+	holders, tight, available := p.rankCandidates(s)
+	c := &boxSelection{targetCount: s.desiredCopies(), houses: map[ident.HouseID]bool{}}
+	for _, bs := range [][]*boxLoad{holders, tight, available} {
+		if i := slices.IndexFunc(bs, s.isOwnersBox); i >= 0 && len(c.boxes) == 0 {
+			c.add(bs[i])
 		}
 	}
-	c.takeNewHouses(kept)
-	c.takeNewHouses(fresh)
-	c.takeNewHouses(over)
-	c.takeAll(kept)
-	c.takeAll(fresh)
-	c.takeAll(over)
-	if c.boxes = append(c.boxes, p.bound(s, c.boxes)...); len(c.boxes) == 0 {
-		c.takeAll(p.lastResort(s))
+	c.addOnePerNewHouse(holders)
+	c.addOnePerNewHouse(available)
+	c.addOnePerNewHouse(tight)
+	c.addAll(holders)
+	c.addAll(available)
+	c.addAll(tight)
+	if c.boxes = append(c.boxes, p.retainedRefusers(s, c.boxes)...); len(c.boxes) == 0 {
+		c.addAll(p.currentHolders(s))
 	}
 	return c.boxes
 }
 
-// sort returns the boxes that may hold s, best first: those that do, those that
+// rankCandidates returns the boxes that may hold s, best first: those that do, those that
 // are short of room, whether they do or not, and those that have plenty.
-func (p *planner) sort(s Space) (kept, over, fresh []*load) {
-	for _, b := range p.sorted {
-		switch standing := b.standing(s); {
-		case !b.willing(s) || standing == noRoom:
-		case standing == keeps:
-			kept = append(kept, b)
-		case standing == invites:
-			fresh = append(fresh, b)
+func (p *planner) rankCandidates(s Space) (holders, tight, available []*boxLoad) {
+	for _, b := range p.sortedBoxes {
+		switch fit := b.capacityFitFor(s); {
+		case !b.isWillingToHost(s) || fit == doesNotFit:
+		case fit == holdsWithFreeSpace:
+			holders = append(holders, b)
+		case fit == fitsEasily:
+			available = append(available, b)
 		default:
-			over = append(over, b)
+			tight = append(tight, b)
 		}
 	}
-	for _, bs := range [][]*load{kept, over} {
-		slices.SortStableFunc(bs, func(a, b *load) int {
-			ra, _ := s.on(a.ID)
-			rb, _ := s.on(b.ID)
-			return cmp.Or(cmp.Compare(a.standing(s), b.standing(s)), cmp.Compare(ra.Role, rb.Role), cmp.Compare(ra.ID, rb.ID))
+	for _, bs := range [][]*boxLoad{holders, tight} {
+		slices.SortStableFunc(bs, func(a, b *boxLoad) int {
+			ra, _ := s.replicaOnBox(a.ID)
+			rb, _ := s.replicaOnBox(b.ID)
+			return cmp.Or(cmp.Compare(a.capacityFitFor(s), b.capacityFitFor(s)), cmp.Compare(ra.Role, rb.Role), cmp.Compare(ra.ID, rb.ID))
 		})
 	}
-	slices.SortStableFunc(fresh, func(a, b *load) int {
+	slices.SortStableFunc(available, func(a, b *boxLoad) int {
 		return cmp.Or(
-			cmp.Compare(p.inherits(s, b), p.inherits(s, a)),
-			cmp.Compare(p.houseWeight(a.House, (*load).weight), p.houseWeight(b.House, (*load).weight)),
-			cmp.Compare(a.weight(), b.weight()))
+			cmp.Compare(p.replacementScore(s, b), p.replacementScore(s, a)),
+			cmp.Compare(p.houseWeight(a.House, (*boxLoad).loadWeight), p.houseWeight(b.House, (*boxLoad).loadWeight)),
+			cmp.Compare(a.loadWeight(), b.loadWeight()))
 	})
-	return kept, over, fresh
+	return holders, tight, available
 }
 
-// home reports whether the box is one of the owner's own.
-func (s Space) home(b *load) bool { return s.Owner != "" && b.Keeper == s.Owner }
+// isOwnersBox reports whether the box is one of the owner's own.
+func (s Space) isOwnersBox(b *boxLoad) bool { return s.Owner != "" && b.Keeper == s.Owner }
 
-// inherits returns 1 when the box was named to follow one that holds s.
-func (p *planner) inherits(s Space, b *load) int {
-	if old, ok := p.heirs[b.ID]; ok {
-		if _, held := s.on(old); held {
+// replacementScore returns 1 when the box was named to follow one that holds s.
+func (p *planner) replacementScore(s Space, b *boxLoad) int {
+	if old, ok := p.replacedBoxes[b.ID]; ok {
+		if _, held := s.replicaOnBox(old); held {
 			return 1
 		}
 	}
 	return 0
 }
 
-// lastResort returns the boxes that hold s, whatever their keepers want.
-func (p *planner) lastResort(s Space) []*load {
-	return slices.DeleteFunc(p.active(), func(b *load) bool {
-		_, holds := s.on(b.ID)
+// currentHolders returns the boxes that hold s, whatever their keepers want.
+func (p *planner) currentHolders(s Space) []*boxLoad {
+	return slices.DeleteFunc(p.activeBoxes(), func(b *boxLoad) bool {
+		_, holds := s.replicaOnBox(b.ID)
 		return !holds
 	})
 }
 
-// setRoles makes voters of the right number of replicas, in different houses, of
+// assignRoles makes voters of the right number of replicas, in different houses, of
 // those that are voters first. A box that is leaving has no vote while another can have one: it may
 // be switched off, and of two voters each is needed.
-func (p *planner) setRoles(s Space, rs []Replica) {
+func (p *planner) assignRoles(s Space, rs []Replica) {
 	byHouse := map[ident.HouseID]int{} // index of the house's best replica
-	order := p.staying(rs)
+	order := p.nonLeavingIndexes(rs)
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(rank(s, rs[a]), rank(s, rs[b])), cmp.Compare(rs[a].ID, rs[b].ID))
+		return cmp.Or(cmp.Compare(voterPreference(s, rs[a]), voterPreference(s, rs[b])), cmp.Compare(rs[a].ID, rs[b].ID))
 	})
 	var voters []int
 	for _, i := range order {
@@ -131,9 +131,9 @@ func (p *planner) setRoles(s Space, rs []Replica) {
 		}
 	}
 	if len(byHouse) == 1 {
-		voters = order[:odd(len(order))]
+		voters = order[:oddVoterCount(len(order))]
 	} else if len(voters) > 2 {
-		voters = voters[:odd(len(voters))]
+		voters = voters[:oddVoterCount(len(voters))]
 	}
 	for i := range rs {
 		rs[i].Role = Learner
@@ -143,8 +143,8 @@ func (p *planner) setRoles(s Space, rs []Replica) {
 	}
 }
 
-// staying returns the indexes of the replicas whose boxes are not leaving; all where none stays.
-func (p *planner) staying(rs []Replica) []int {
+// nonLeavingIndexes returns the indexes of the replicas whose boxes are not leaving; all where none stays.
+func (p *planner) nonLeavingIndexes(rs []Replica) []int {
 	var all, stay []int
 	for i, r := range rs {
 		if all = append(all, i); !p.boxes[r.Box].Leaving {
@@ -157,19 +157,19 @@ func (p *planner) staying(rs []Replica) []int {
 	return stay
 }
 
-// rank orders replicas by how much they are voters: voters, learners, new ones.
-func rank(s Space, r Replica) int {
-	if old, had := s.on(r.Box); had {
+// voterPreference orders replicas by how much they are voters: voters, learners, new ones.
+func voterPreference(s Space, r Replica) int {
+	if old, had := s.replicaOnBox(r.Box); had {
 		return int(old.Role)
 	}
 	return int(Learner) + 1
 }
 
-// odd returns the largest odd number of voters up to n and MaxVoters.
-func odd(n int) int { return min(n-1+n%2, MaxVoters) }
+// oddVoterCount returns the largest odd number of voters up to n and MaxVoters.
+func oddVoterCount(n int) int { return min(n-1+n%2, MaxVoters) }
 
-// why names the first reason for a change.
-func (p *planner) why(s Space, c Change) string {
+// changeReason names the first reason for a change.
+func (p *planner) changeReason(s Space, c Change) string {
 	old := len(s.Replicas)
 	for _, r := range s.Replicas {
 		b := p.boxes[r.Box]
@@ -178,7 +178,7 @@ func (p *planner) why(s Space, c Change) string {
 		case stays:
 		case b == nil || !b.Active || b.Leaving:
 			return "its box left"
-		case slices.Contains(b.Refuses, s.Owner):
+		case slices.Contains(b.RefusedAccounts, s.Owner):
 			return "its keeper does not host it"
 		case len(c.Replicas) < old:
 			return "fewer copies wanted"

@@ -43,9 +43,9 @@ type Replica struct {
 // and as many again while they are being exchanged.
 const MaxReplicas = 128
 
-// Check refuses a list of replicas that no shard can have: too many, a box or an
+// ValidateReplicas refuses a list of replicas that no shard can have: too many, a box or an
 // ID twice, an ID of zero or not below next, an unknown role, no voter. An empty list passes.
-func Check(rs []Replica, next ident.ReplicaID) error {
+func ValidateReplicas(rs []Replica, next ident.ReplicaID) error {
 	if len(rs) > MaxReplicas {
 		return fmt.Errorf("placement: %d replicas", len(rs))
 	}

@@ -7,7 +7,7 @@ import (
 	"redhen/provision/ident"
 )
 
-func TestCheck(t *testing.T) {
+func TestValidateReplicas(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		rs   []Replica
@@ -24,7 +24,7 @@ func TestCheck(t *testing.T) {
 		{"no box", []Replica{{1, "", Voter}}, false},
 		{"no role", []Replica{{1, "a", Voter}, {2, "b", 0}}, false},
 	} {
-		if err := Check(tt.rs, 5); (err == nil) != tt.ok {
+		if err := ValidateReplicas(tt.rs, 5); (err == nil) != tt.ok {
 			t.Errorf("%s: %v", tt.name, err)
 		}
 	}
@@ -32,7 +32,7 @@ func TestCheck(t *testing.T) {
 	for i := range MaxReplicas + 1 {
 		many = append(many, Replica{ident.ReplicaID(i + 1), ident.BoxID(fmt.Sprint(i)), Voter})
 	}
-	if Check(many, 1000) == nil {
+	if ValidateReplicas(many, 1000) == nil {
 		t.Error("too many replicas accepted")
 	}
 }

@@ -27,17 +27,17 @@ type Box struct {
 	Leaving bool
 	// Replacement is the box that was named to follow this one, when not Active.
 	Replacement ident.BoxID
-	// Given is how many bytes the keeper lets it hold of others; 0 is no limit.
-	Given int64
-	// Used is how many bytes of others it holds now, needed or not.
-	Used int64
-	// Disk is how many bytes it has room for in all, 0 when not known; Reserved of them are the keeper's alone.
-	Disk, Reserved int64
-	// Room is how many bytes the keeper lets it hold of an account. Full are those who have filled theirs, if only with bytes on their way.
-	Room map[ident.AccountID]int64
-	Full []ident.AccountID
-	// Refuses lists the accounts whose spaces the keeper does not host.
-	Refuses []ident.AccountID
+	// OthersQuota is how many bytes the keeper lets it hold of others; 0 is no limit.
+	OthersQuota int64
+	// OthersUsedBytes is how many bytes of others it holds now, needed or not.
+	OthersUsedBytes int64
+	// DiskCapacity is how many bytes it has room for in all, 0 when not known; Reserved of them are the keeper's alone.
+	DiskCapacity, KeeperReserve int64
+	// AccountQuotas is how many bytes the keeper lets it hold of an account. Full are those who have filled theirs, if only with bytes on their way.
+	AccountQuotas   map[ident.AccountID]int64
+	AccountsAtQuota []ident.AccountID
+	// RefusedAccounts lists the accounts whose spaces the keeper does not host.
+	RefusedAccounts []ident.AccountID
 }
 
 // Space is a shard and where it is. The circle shard is one too: its Owner, Copies and Bytes do not matter.
@@ -47,23 +47,23 @@ type Space struct {
 	// Copies is how many replicas are wanted; DefaultCopies when 0.
 	Copies int
 	// Bytes is the size of one copy. Shared of them are in another space of the owner, too.
-	Bytes, Shared int64
+	Bytes, SharedBytes int64
 	// Replicas is the placement in force, in any order.
 	Replicas []Replica
-	// Whole are the boxes that are known to have all of it, Released those whose notice for it is over.
-	Whole, Released []ident.BoxID
-	// Next is the replica ID that is drawn next; 1 when 0.
-	Next ident.ReplicaID
+	// CompleteBoxes are the boxes that are known to have all of it, Released those whose notice for it is over.
+	CompleteBoxes, NoticeExpiredBoxes []ident.BoxID
+	// NextReplicaID is the replica ID that is drawn next; 1 when 0.
+	NextReplicaID ident.ReplicaID
 }
 
 // Change is where a shard should be instead. Getting there safely is another's work.
 type Change struct {
 	Shard ident.ShardID
 	// Replicas are ordered by ID. None: the last copies go.
-	Replicas []Replica
-	Next     ident.ReplicaID
-	// Why is the first reason, in lower-case words, for the log.
-	Why string
+	Replicas      []Replica
+	NextReplicaID ident.ReplicaID
+	// Reason is the first reason, in lower-case words, for the log.
+	Reason string
 }
 
 // Plan returns the changes that bring every shard to where it should be, ordered
@@ -83,7 +83,7 @@ func Plan(boxes []Box, spaces []Space) []Change {
 	p := newPlanner(boxes, spaces)
 	var changes []Change
 	for _, s := range slices.SortedFunc(slices.Values(spaces), func(a, b Space) int { return cmp.Compare(a.ID, b.ID) }) {
-		if c, ok := p.space(s); ok {
+		if c, ok := p.planShard(s); ok {
 			changes = append(changes, c)
 		}
 	}
@@ -92,100 +92,100 @@ func Plan(boxes []Box, spaces []Space) []Change {
 
 // planner knows the boxes, and what the plan so far puts on each.
 type planner struct {
-	boxes  map[ident.BoxID]*load
-	sorted []*load                     // by box ID
-	heirs  map[ident.BoxID]ident.BoxID // replacement → the box it replaces
+	boxes         map[ident.BoxID]*boxLoad
+	sortedBoxes   []*boxLoad                  // by box ID
+	replacedBoxes map[ident.BoxID]ident.BoxID // replacement → the box it replaces
 }
 
-// load is a box under plan.
-type load struct {
+// boxLoad is a box under plan.
+type boxLoad struct {
 	Box
-	placed   int64 // bytes of the spaces on it
-	others   int64 // of those that are not its keeper's
-	takes    map[ident.AccountID]int64
-	replicas int
+	placedBytes  int64 // bytes of the spaces on it
+	othersBytes  int64 // of those that are not its keeper's
+	bytesByOwner map[ident.AccountID]int64
+	replicaCount int
 }
 
 func newPlanner(boxes []Box, spaces []Space) *planner {
-	p := &planner{boxes: map[ident.BoxID]*load{}, heirs: map[ident.BoxID]ident.BoxID{}}
+	p := &planner{boxes: map[ident.BoxID]*boxLoad{}, replacedBoxes: map[ident.BoxID]ident.BoxID{}}
 	for _, b := range boxes {
-		p.boxes[b.ID] = &load{Box: b, takes: map[ident.AccountID]int64{}}
+		p.boxes[b.ID] = &boxLoad{Box: b, bytesByOwner: map[ident.AccountID]int64{}}
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.boxes)) {
 		b := p.boxes[id]
-		p.sorted = append(p.sorted, b)
+		p.sortedBoxes = append(p.sortedBoxes, b)
 		if !b.Active && b.Replacement != "" {
-			p.heirs[b.Replacement] = id
+			p.replacedBoxes[b.Replacement] = id
 		}
 	}
 	for _, s := range spaces {
 		for _, r := range s.Replicas {
-			p.add(s, r.Box, +1)
+			p.adjustLoad(s, r.Box, +1)
 		}
 	}
 	return p
 }
 
-// add counts a replica of s on a box, or takes it away.
-func (p *planner) add(s Space, box ident.BoxID, sign int) {
+// adjustLoad counts a replica of s on a box, or takes it away.
+func (p *planner) adjustLoad(s Space, box ident.BoxID, sign int) {
 	if b := p.boxes[box]; b != nil && s.ID != ident.CircleShard {
-		b.placed += int64(sign) * s.Bytes
-		b.takes[s.Owner] += int64(sign) * (s.Bytes - s.Shared)
-		b.replicas += sign
-		if !s.home(b) {
-			b.others += int64(sign) * s.Bytes
+		b.placedBytes += int64(sign) * s.Bytes
+		b.bytesByOwner[s.Owner] += int64(sign) * (s.Bytes - s.SharedBytes)
+		b.replicaCount += sign
+		if !s.isOwnersBox(b) {
+			b.othersBytes += int64(sign) * s.Bytes
 		}
 	}
 }
 
-// space plans one shard; ok is false when it is where it should be.
-func (p *planner) space(s Space) (c Change, ok bool) {
-	s.Next = max(s.Next, 1)
-	s.Replicas = slices.SortedFunc(slices.Values(s.Replicas), byID)
-	if p.ends(s) {
-		return Change{Shard: s.ID, Next: s.Next, Why: "its notice is over"}, true
+// planShard plans one shard; ok is false when it is where it should be.
+func (p *planner) planShard(s Space) (c Change, ok bool) {
+	s.NextReplicaID = max(s.NextReplicaID, 1)
+	s.Replicas = slices.SortedFunc(slices.Values(s.Replicas), compareReplicaIDs)
+	if p.shouldRemoveLastReplicas(s) {
+		return Change{Shard: s.ID, NextReplicaID: s.NextReplicaID, Reason: "its notice is over"}, true
 	}
-	var chosen []*load
+	var chosen []*boxLoad
 	if s.ID == ident.CircleShard {
-		chosen = p.active()
+		chosen = p.activeBoxes()
 	} else {
-		chosen = p.choose(s)
+		chosen = p.selectBoxes(s)
 	}
 	if len(chosen) == 0 {
 		return Change{}, false
 	}
-	c = Change{Shard: s.ID, Next: s.Next}
+	c = Change{Shard: s.ID, NextReplicaID: s.NextReplicaID}
 	for _, b := range chosen {
-		r, had := s.on(b.ID)
+		r, had := s.replicaOnBox(b.ID)
 		if !had {
-			r = Replica{ID: c.Next, Box: b.ID, Role: Learner}
-			c.Next++
-			p.add(s, b.ID, +1)
-			if !s.home(b) {
-				b.Used += s.Bytes
+			r = Replica{ID: c.NextReplicaID, Box: b.ID, Role: Learner}
+			c.NextReplicaID++
+			p.adjustLoad(s, b.ID, +1)
+			if !s.isOwnersBox(b) {
+				b.OthersUsedBytes += s.Bytes
 			}
 		}
 		c.Replicas = append(c.Replicas, r)
 	}
 	for _, r := range s.Replicas {
-		if !slices.ContainsFunc(chosen, func(b *load) bool { return b.ID == r.Box }) {
-			p.add(s, r.Box, -1)
+		if !slices.ContainsFunc(chosen, func(b *boxLoad) bool { return b.ID == r.Box }) {
+			p.adjustLoad(s, r.Box, -1)
 		}
 	}
-	slices.SortFunc(c.Replicas, byID)
-	p.setRoles(s, c.Replicas)
-	c.Why = p.why(s, c)
+	slices.SortFunc(c.Replicas, compareReplicaIDs)
+	p.assignRoles(s, c.Replicas)
+	c.Reason = p.changeReason(s, c)
 	return c, !slices.Equal(c.Replicas, s.Replicas)
 }
 
-func byID(a, b Replica) int { return cmp.Compare(a.ID, b.ID) }
+func compareReplicaIDs(a, b Replica) int { return cmp.Compare(a.ID, b.ID) }
 
-func (p *planner) active() []*load {
-	return slices.DeleteFunc(slices.Clone(p.sorted), func(b *load) bool { return !b.Active })
+func (p *planner) activeBoxes() []*boxLoad {
+	return slices.DeleteFunc(slices.Clone(p.sortedBoxes), func(b *boxLoad) bool { return !b.Active })
 }
 
-// on returns the replica of s on a box.
-func (s Space) on(box ident.BoxID) (Replica, bool) {
+// replicaOnBox returns the replica of s on a box.
+func (s Space) replicaOnBox(box ident.BoxID) (Replica, bool) {
 	i := slices.IndexFunc(s.Replicas, func(r Replica) bool { return r.Box == box })
 	if i < 0 {
 		return Replica{}, false
@@ -193,8 +193,8 @@ func (s Space) on(box ident.BoxID) (Replica, bool) {
 	return s.Replicas[i], true
 }
 
-// copies returns how many replicas of s are wanted.
-func (s Space) copies() int {
+// desiredCopies returns how many replicas of s are wanted.
+func (s Space) desiredCopies() int {
 	if s.Copies <= 0 {
 		return DefaultCopies
 	}

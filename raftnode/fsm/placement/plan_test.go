@@ -32,11 +32,11 @@ func parseBoxes(t *testing.T, text string) []Box {
 			case key == "keeps":
 				b.Keeper = ident.AccountID(value)
 			case key == "refuses":
-				b.Refuses = append(b.Refuses, ident.AccountID(value))
+				b.RefusedAccounts = append(b.RefusedAccounts, ident.AccountID(value))
 			case key == "given":
-				fmt.Sscan(value, &b.Given)
+				fmt.Sscan(value, &b.OthersQuota)
 			case key == "used":
-				fmt.Sscan(value, &b.Used)
+				fmt.Sscan(value, &b.OthersUsedBytes)
 			default:
 				t.Fatalf("box %q: %q", name, w)
 			}
@@ -65,7 +65,7 @@ func parseReplicas(t *testing.T, text string) []Replica {
 	return rs
 }
 
-func format(rs []Replica) string {
+func formatReplicas(rs []Replica) string {
 	var words []string
 	for _, r := range rs {
 		words = append(words, fmt.Sprintf("%d%s%s", r.ID, r.Box, strings.Repeat("*", int(Learner-r.Role))))
@@ -73,10 +73,10 @@ func format(rs []Replica) string {
 	return strings.Join(words, " ")
 }
 
-const anySpace ident.ShardID = 7
+const testSpaceID ident.ShardID = 7
 
-// nextOf is one above the highest number in use, but five more, as after some history.
-func nextOf(rs []Replica) ident.ReplicaID {
+// nextReplicaIDAfter is one above the highest number in use, but five more, as after some history.
+func nextReplicaIDAfter(rs []Replica) ident.ReplicaID {
 	next := ident.ReplicaID(1)
 	for _, r := range rs {
 		next = max(next, r.ID+5)
@@ -84,14 +84,14 @@ func nextOf(rs []Replica) ident.ReplicaID {
 	return next
 }
 
-func TestPlanTable(t *testing.T) {
+func TestPlan_PlacesSpaces(t *testing.T) {
 	for _, tt := range []struct {
-		name   string
-		boxes  string
-		copies int
-		now    string
-		want   string // "" when nothing changes
-		why    string
+		name    string
+		boxes   string
+		copies  int
+		current string
+		want    string // "" when nothing changes
+		reason  string
 	}{
 		{"one box", "a@1", 0, "", "1a*", "new"},
 		{"two boxes, one house: one voter", "a@1 b@1", 0, "", "1a* 2b", "new"},
@@ -144,21 +144,21 @@ func TestPlanTable(t *testing.T) {
 		{"one of the owner's boxes is enough", "a@1 b@2 c@3!keeps=P d@4!keeps=P", 0, "1a* 2b* 3c*", "", ""},
 		{"the owner's box refuses", "a@1 b@2 c@3 d@4!keeps=P!refuses=P", 0, "1a* 2b* 3c*", "", ""},
 	} {
-		now := parseReplicas(t, tt.now)
-		s := Space{ID: anySpace, Owner: "P", Copies: tt.copies, Bytes: 10, Replicas: now, Next: nextOf(now), Whole: boxIDs("a b c")}
+		current := parseReplicas(t, tt.current)
+		s := Space{ID: testSpaceID, Owner: "P", Copies: tt.copies, Bytes: 10, Replicas: current, NextReplicaID: nextReplicaIDAfter(current), CompleteBoxes: parseBoxIDs("a b c")}
 		changes := Plan(parseBoxes(t, tt.boxes), []Space{s})
-		got, why := "", ""
-		if len(changes) == 1 && changes[0].Shard == anySpace {
-			got, why = format(changes[0].Replicas), changes[0].Why
+		got, reason := "", ""
+		if len(changes) == 1 && changes[0].Shard == testSpaceID {
+			got, reason = formatReplicas(changes[0].Replicas), changes[0].Reason
 		}
-		if got != tt.want || why != tt.why || len(changes) > 1 {
-			t.Errorf("%s: got %q (%s), want %q (%s)", tt.name, got, why, tt.want, tt.why)
+		if got != tt.want || reason != tt.reason || len(changes) > 1 {
+			t.Errorf("%s: got %q (%s), want %q (%s)", tt.name, got, reason, tt.want, tt.reason)
 		}
 	}
 }
 
-func TestCircleShardTable(t *testing.T) {
-	for _, tt := range []struct{ name, boxes, now, want string }{
+func TestPlan_PlacesCircleShard(t *testing.T) {
+	for _, tt := range []struct{ name, boxes, current, want string }{
 		{"founder", "a@1", "", "1a*"},
 		{"two boxes, one house", "a@1 b@1", "1a*", "1a* 6b"},
 		{"two houses", "a@1 b@2", "1a*", "1a* 6b*"},
@@ -173,11 +173,11 @@ func TestCircleShardTable(t *testing.T) {
 		{"all are leaving", "a@1!leaves b@2!leaves", "1a* 2b*", ""},
 		{"it stays after all", "a@1 b@2", "1a 2b*", "1a* 2b*"},
 	} {
-		now := parseReplicas(t, tt.now)
-		s := Space{ID: ident.CircleShard, Owner: "P", Copies: 1, Bytes: 10, Replicas: now, Next: nextOf(now)}
+		current := parseReplicas(t, tt.current)
+		s := Space{ID: ident.CircleShard, Owner: "P", Copies: 1, Bytes: 10, Replicas: current, NextReplicaID: nextReplicaIDAfter(current)}
 		got := ""
 		for _, c := range Plan(parseBoxes(t, tt.boxes), []Space{s}) {
-			got += format(c.Replicas)
+			got += formatReplicas(c.Replicas)
 		}
 		if got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
@@ -185,59 +185,61 @@ func TestCircleShardTable(t *testing.T) {
 	}
 }
 
-// circle is a random circle that lives on: boxes come and go, houses are
+// simCircle is a random circle that lives on: boxes come and go, houses are
 // corrected, limits are changed, and each plan is carried out.
-type circle struct {
+type simCircle struct {
 	rng    *rand.Rand
 	boxes  []Box
 	spaces []Space
 }
 
-func newCircle(seed uint64) *circle {
-	c := &circle{rng: rand.New(rand.NewPCG(seed, 0))}
-	c.spaces = []Space{{ID: ident.CircleShard, Next: 1}}
-	c.join()
+func newSimCircle(seed uint64) *simCircle {
+	c := &simCircle{rng: rand.New(rand.NewPCG(seed, 0))}
+	c.spaces = []Space{{ID: ident.CircleShard, NextReplicaID: 1}}
+	c.addBox()
 	for i := range 12 {
 		c.spaces = append(c.spaces, Space{
-			ID: ident.ShardID(10 + i), Owner: c.account(), Copies: c.rng.IntN(6), Bytes: int64(c.rng.IntN(40)), Next: 1,
+			ID: ident.ShardID(10 + i), Owner: c.randomAccount(), Copies: c.rng.IntN(6), Bytes: int64(c.rng.IntN(40)), NextReplicaID: 1,
 		})
 	}
 	return c
 }
 
-func (c *circle) account() ident.AccountID { return ident.AccountID(fmt.Sprint("P", c.rng.IntN(6))) }
+func (c *simCircle) randomAccount() ident.AccountID {
+	return ident.AccountID(fmt.Sprint("P", c.rng.IntN(6)))
+}
 
-func (c *circle) join() {
+func (c *simCircle) addBox() {
 	c.boxes = append(c.boxes, Box{
-		ID: ident.BoxID(fmt.Sprintf("b%02d", len(c.boxes))), House: ident.HouseID(fmt.Sprint(c.rng.IntN(6))), Keeper: c.account(), Active: true,
+		ID: ident.BoxID(fmt.Sprintf("b%02d", len(c.boxes))), House: ident.HouseID(fmt.Sprint(c.rng.IntN(6))), Keeper: c.randomAccount(), Active: true,
 	})
 }
 
-// step lets something happen.
-func (c *circle) step() {
+// applyRandomEvent lets something happen.
+func (c *simCircle) applyRandomEvent() {
 	b := &c.boxes[c.rng.IntN(len(c.boxes))]
 	switch c.rng.IntN(7) {
 	case 0, 1:
 		if len(c.boxes) < 20 {
-			c.join()
+			c.addBox()
 		}
 	case 2:
-		if len(c.active()) > 1 {
+		if len(c.activeBoxes()) > 1 {
 			b.Active, b.Replacement = false, c.boxes[c.rng.IntN(len(c.boxes))].ID
 		}
 	case 3:
 		b.House = ident.HouseID(fmt.Sprint(c.rng.IntN(6)))
 	case 4:
-		b.Given = int64(c.rng.IntN(200))
+		b.OthersQuota = int64(c.rng.IntN(200))
 	case 5:
-		b.Refuses = []ident.AccountID{c.account()}
+		b.RefusedAccounts = []ident.AccountID{c.randomAccount()}
 	case 6:
 		s := &c.spaces[c.rng.IntN(len(c.spaces))]
 		s.Copies, s.Bytes = c.rng.IntN(6), int64(c.rng.IntN(40))
 	}
 }
 
-func (c *circle) active() map[ident.BoxID]Box {
+func (c *simCircle) activeBoxes() map[ident.BoxID]Box {
 	m := map[ident.BoxID]Box{}
 	for _, b := range c.boxes {
 		if b.Active {
@@ -247,41 +249,41 @@ func (c *circle) active() map[ident.BoxID]Box {
 	return m
 }
 
-// carryOut does what the plan says.
-func (c *circle) carryOut(changes []Change) {
+// applyChanges does what the plan says.
+func (c *simCircle) applyChanges(changes []Change) {
 	for _, ch := range changes {
 		i := slices.IndexFunc(c.spaces, func(s Space) bool { return s.ID == ch.Shard })
-		c.spaces[i].Replicas, c.spaces[i].Next = ch.Replicas, ch.Next
-		c.spaces[i].Whole = nil
+		c.spaces[i].Replicas, c.spaces[i].NextReplicaID = ch.Replicas, ch.NextReplicaID
+		c.spaces[i].CompleteBoxes = nil
 		for _, r := range ch.Replicas {
-			c.spaces[i].Whole = append(c.spaces[i].Whole, r.Box)
+			c.spaces[i].CompleteBoxes = append(c.spaces[i].CompleteBoxes, r.Box)
 		}
 	}
 }
 
-// check holds a change against the rules.
-func (c *circle) check(t *testing.T, ch Change) {
+// checkChange holds a change against the rules.
+func (c *simCircle) checkChange(t *testing.T, ch Change) {
 	t.Helper()
 	i := slices.IndexFunc(c.spaces, func(s Space) bool { return s.ID == ch.Shard })
-	s, active := c.spaces[i], c.active()
-	if err := Check(ch.Replicas, ch.Next); err != nil {
+	s, active := c.spaces[i], c.activeBoxes()
+	if err := ValidateReplicas(ch.Replicas, ch.NextReplicaID); err != nil {
 		t.Error(err)
 	}
-	if ch.Next < s.Next || ch.Why == "" || len(ch.Replicas) == 0 {
-		t.Errorf("next %d after %d, %q, %d replicas", ch.Next, s.Next, ch.Why, len(ch.Replicas))
+	if ch.NextReplicaID < s.NextReplicaID || ch.Reason == "" || len(ch.Replicas) == 0 {
+		t.Errorf("next %d after %d, %q, %d replicas", ch.NextReplicaID, s.NextReplicaID, ch.Reason, len(ch.Replicas))
 	}
 	houses, voters := map[ident.HouseID]bool{}, map[ident.HouseID]int{}
-	refused, whole := 0, map[ident.HouseID]bool{}
+	refused, completeHouses := 0, map[ident.HouseID]bool{}
 	for _, r := range ch.Replicas {
 		b, ok := active[r.Box]
-		old, had := s.on(r.Box)
-		if !ok || had && old.ID != r.ID || !had && r.ID < s.Next {
+		old, had := s.replicaOnBox(r.Box)
+		if !ok || had && old.ID != r.ID || !had && r.ID < s.NextReplicaID {
 			t.Errorf("replica %v: active %v, was %v", r, ok, old)
 		}
-		if slices.Contains(b.Refuses, s.Owner) && s.ID != ident.CircleShard {
+		if slices.Contains(b.RefusedAccounts, s.Owner) && s.ID != ident.CircleShard {
 			refused++
-		} else if slices.Contains(s.Whole, r.Box) {
-			whole[b.House] = true
+		} else if slices.Contains(s.CompleteBoxes, r.Box) {
+			completeHouses[b.House] = true
 		}
 		houses[b.House] = true
 		if r.Role == Voter {
@@ -292,14 +294,14 @@ func (c *circle) check(t *testing.T, ch Change) {
 	switch {
 	case s.ID == ident.CircleShard && len(ch.Replicas) != len(active):
 		t.Errorf("circle shard on %d of %d boxes", len(ch.Replicas), len(active))
-	case s.ID != ident.CircleShard && len(ch.Replicas)-refused > s.copies():
-		t.Errorf("%d copies, want %d", len(ch.Replicas), s.copies())
-	case refused > 0 && len(whole) >= min(2, s.copies()):
+	case s.ID != ident.CircleShard && len(ch.Replicas)-refused > s.desiredCopies():
+		t.Errorf("%d copies, want %d", len(ch.Replicas), s.desiredCopies())
+	case refused > 0 && len(completeHouses) >= min(2, s.desiredCopies()):
 		t.Errorf("%d copies against the keeper's will", refused)
 	}
 }
 
-func (c *circle) checkVoters(t *testing.T, replicas, houses int, voters map[ident.HouseID]int) {
+func (c *simCircle) checkVoters(t *testing.T, replicas, houses int, voters map[ident.HouseID]int) {
 	t.Helper()
 	n, most := 0, 0
 	for _, k := range voters {
@@ -324,11 +326,11 @@ func shuffled[T any](rng *rand.Rand, list []T) []T {
 	return list
 }
 
-func TestPlanKeepsItsRulesInARandomLife(t *testing.T) {
+func TestPlan_KeepsInvariantsUnderRandomEvents(t *testing.T) {
 	for seed := range uint64(60) {
-		c := newCircle(seed)
+		c := newSimCircle(seed)
 		for step := range 30 {
-			c.step()
+			c.applyRandomEvent()
 			before := slices.Clone(c.spaces)
 			plan := Plan(c.boxes, c.spaces)
 			if diff := cmp.Diff(before, c.spaces); diff != "" {
@@ -338,15 +340,15 @@ func TestPlanKeepsItsRulesInARandomLife(t *testing.T) {
 				t.Fatalf("seed %d, step %d: the order of the input matters: %s", seed, step, diff)
 			}
 			for _, ch := range plan {
-				c.check(t, ch)
+				c.checkChange(t, ch)
 			}
-			c.carryOut(plan)
+			c.applyChanges(plan)
 			rounds := 0
 			for ; rounds < 5; rounds++ {
 				if plan = Plan(c.boxes, c.spaces); len(plan) == 0 {
 					break
 				}
-				c.carryOut(plan)
+				c.applyChanges(plan)
 			}
 			if rounds == 5 || t.Failed() {
 				t.Fatalf("seed %d, step %d: %d rounds, then %v", seed, step, rounds, plan)
@@ -356,19 +358,19 @@ func TestPlanKeepsItsRulesInARandomLife(t *testing.T) {
 }
 
 // Losing one box moves only what was on it.
-func TestABoxThatLeavesMovesOnlyItsOwn(t *testing.T) {
+func TestPlan_MovesOnlyReplicasOfLostBox(t *testing.T) {
 	for seed := range uint64(100) {
-		c := newCircle(seed)
+		c := newSimCircle(seed)
 		for range 9 {
-			c.join()
+			c.addBox()
 		}
 		for i := range c.boxes {
 			c.boxes[i].House = ident.HouseID(c.boxes[i].ID) // so that no copy is out of place
 		}
-		c.carryOut(Plan(c.boxes, c.spaces))
+		c.applyChanges(Plan(c.boxes, c.spaces))
 		gone := &c.boxes[c.rng.IntN(len(c.boxes))]
 		gone.Active, gone.Keeper = false, ""
-		home := maps.Collect(func(yield func(ident.AccountID, bool) bool) {
+		hasOwnBox := maps.Collect(func(yield func(ident.AccountID, bool) bool) {
 			for _, b := range c.boxes {
 				if b.Active && !yield(b.Keeper, true) {
 					return
@@ -378,11 +380,11 @@ func TestABoxThatLeavesMovesOnlyItsOwn(t *testing.T) {
 		for _, ch := range Plan(c.boxes, c.spaces) {
 			i := slices.IndexFunc(c.spaces, func(s Space) bool { return s.ID == ch.Shard })
 			s := c.spaces[i]
-			if _, held := s.on(gone.ID); !held {
+			if _, held := s.replicaOnBox(gone.ID); !held {
 				t.Errorf("seed %d: %v moves though it was not on the box that left", seed, ch)
 			}
 			for _, r := range s.Replicas {
-				if r.Box != gone.ID && !slices.ContainsFunc(ch.Replicas, func(n Replica) bool { return n.ID == r.ID }) && !home[s.Owner] {
+				if r.Box != gone.ID && !slices.ContainsFunc(ch.Replicas, func(n Replica) bool { return n.ID == r.ID }) && !hasOwnBox[s.Owner] {
 					t.Errorf("seed %d: %v is dropped by %v", seed, r, ch)
 				}
 			}
@@ -391,26 +393,26 @@ func TestABoxThatLeavesMovesOnlyItsOwn(t *testing.T) {
 }
 
 // What a plan adds to a box fits into what its keeper gave.
-func TestPlanNeverAddsMoreThanIsGiven(t *testing.T) {
+func TestPlan_StaysWithinQuota(t *testing.T) {
 	for seed := range uint64(100) {
-		c := newCircle(seed)
+		c := newSimCircle(seed)
 		for range 6 {
-			c.join()
+			c.addBox()
 		}
 		for i := range c.boxes {
-			c.boxes[i].Given = 1 + int64(c.rng.IntN(100))
-			c.boxes[i].Used = int64(c.rng.IntN(60))
+			c.boxes[i].OthersQuota = 1 + int64(c.rng.IntN(100))
+			c.boxes[i].OthersUsedBytes = int64(c.rng.IntN(60))
 		}
-		c.carryOut(Plan(c.boxes, c.spaces))
+		c.applyChanges(Plan(c.boxes, c.spaces))
 		for _, b := range c.boxes {
-			sum := b.Used
+			sum := b.OthersUsedBytes
 			for _, s := range c.spaces[1:] {
-				if _, ok := s.on(b.ID); ok && s.Owner != b.Keeper {
+				if _, ok := s.replicaOnBox(b.ID); ok && s.Owner != b.Keeper {
 					sum += s.Bytes
 				}
 			}
-			if sum > b.Given && sum > b.Used {
-				t.Errorf("seed %d: %d bytes on %s, given %d", seed, sum, b.ID, b.Given)
+			if sum > b.OthersQuota && sum > b.OthersUsedBytes {
+				t.Errorf("seed %d: %d bytes on %s, given %d", seed, sum, b.ID, b.OthersQuota)
 			}
 		}
 	}

@@ -8,39 +8,39 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// Forget has the ledger know of nobody's bytes.
-func (l *Ledger) Forget() {
+// Reset has the ledger know of nobody's bytes.
+func (l *Ledger) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.named, l.loose, l.looseOf = map[ident.AccountID]held{}, map[chunk.Hash]piece{}, map[ident.AccountID]int64{}
-	l.exact, l.keptTo = false, 0
+	l.countedUsage, l.pendingChunks, l.pendingBytes = map[ident.AccountID]accountUsage{}, map[chunk.Hash]pendingChunk{}, map[ident.AccountID]int64{}
+	l.isCounted, l.lastSatisfiedQuota = false, 0
 }
 
-// Guess takes the sizes of people's spaces for what they have here, until all is counted.
-func (l *Ledger) Guess(sizes map[ident.AccountID]int64) {
+// SetEstimates takes the sizes of people's spaces for what they have here, until all is counted.
+func (l *Ledger) SetEstimates(sizes map[ident.AccountID]int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.exact {
+	if l.isCounted {
 		return
 	}
-	for who, size := range sizes {
-		l.named[who] = held{chunks: size}
+	for account, size := range sizes {
+		l.countedUsage[account] = accountUsage{chunkBytes: size}
 	}
 }
 
-// Walk tells the chunks of a person's spaces, and returns the bytes of their small files, which lie in the states.
-type Walk func(tell func(chunk.Hash)) (inline int64, err error)
+// ChunkWalker tells the chunks of a person's spaces, and returns the bytes of their small files, which lie in the states.
+type ChunkWalker func(visit func(chunk.Hash)) (inline int64, err error)
 
-// Count looks what a person has here. A chunk counts once, however many of their files and spaces have it.
-func (l *Ledger) Count(who ident.AccountID, walk Walk) error {
+// CountAccount looks what a person has here. A chunk counts once, however many of their files and spaces have it.
+func (l *Ledger) CountAccount(account ident.AccountID, walk ChunkWalker) error {
 	var sum int64
-	here := map[[8]byte]bool{} // two that begin alike count as one: no harm
+	seen := map[[8]byte]bool{} // two that begin alike count as one: no harm
 	inline, err := walk(func(h chunk.Hash) {
-		if here[[8]byte(h[:8])] {
+		if seen[[8]byte(h[:8])] {
 			return
 		}
 		if size := l.chunks.SizeOf(h); size > 0 {
-			here[[8]byte(h[:8])], sum = true, sum+size
+			seen[[8]byte(h[:8])], sum = true, sum+size
 		}
 	})
 	if err != nil {
@@ -48,36 +48,36 @@ func (l *Ledger) Count(who ident.AccountID, walk Walk) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.named[who] = held{sum, inline}
-	for h := range l.loose {
-		if here[[8]byte(h[:8])] {
-			l.drop(h)
+	l.countedUsage[account] = accountUsage{sum, inline}
+	for h := range l.pendingChunks {
+		if seen[[8]byte(h[:8])] {
+			l.removePending(h)
 		}
 	}
 	return nil
 }
 
-// Prune forgets the loose chunks that were removed.
-func (l *Ledger) Prune() {
+// PrunePending forgets the loose chunks that were removed.
+func (l *Ledger) PrunePending() {
 	l.mu.Lock()
-	hs := slices.Collect(maps.Keys(l.loose))
+	hs := slices.Collect(maps.Keys(l.pendingChunks))
 	l.mu.Unlock()
 	hs = slices.DeleteFunc(hs, func(h chunk.Hash) bool { return l.chunks.SizeOf(h) > 0 })
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, h := range hs {
-		l.drop(h)
+		l.removePending(h)
 	}
 }
 
-// Close ends a round in which these people, and the store itself, were counted; all others have nothing here.
+// FinishCount ends a round in which these people, and the store itself, were counted; all others have nothing here.
 // A figure that is not exceeded holds from now on. Small files and garbage do not exceed it: no bound keeps them out.
-func (l *Ledger) Close(t Terms, people []ident.AccountID) {
+func (l *Ledger) FinishCount(t Policy, accounts []ident.AccountID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.named, func(who ident.AccountID, _ held) bool { return !slices.Contains(people, who) })
-	l.exact = true
-	if chunks, _ := l.ofOthers(t); min(chunks, l.notTheKeepers(t)) <= t.Given {
-		l.keptTo = t.Given
+	maps.DeleteFunc(l.countedUsage, func(account ident.AccountID, _ accountUsage) bool { return !slices.Contains(accounts, account) })
+	l.isCounted = true
+	if chunks, _ := l.countedBytesOfOthers(t); min(chunks, l.nonKeeperChunkBytes(t)) <= t.OthersQuota {
+		l.lastSatisfiedQuota = t.OthersQuota
 	}
 }

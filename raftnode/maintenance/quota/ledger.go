@@ -11,206 +11,208 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// writers is more than the chunks that are ever written side by side.
-const writers = 1 << 20
+// maxConcurrentWrites is more than the chunks that are ever written side by side.
+const maxConcurrentWrites = 1 << 20
 
 // Ledger knows whose the bytes of one chunk store are. Nothing of it is stored: it is counted after each start.
 // Its methods are safe for concurrent use.
 type Ledger struct {
 	chunks *chunk.Store
 
-	writing *semaphore.Weighted // see Admit
-	booked  atomic.Int64        // bytes of others that are being written
+	writeSem      *semaphore.Weighted // see Admit
+	inFlightBytes atomic.Int64        // bytes of others that are being written
 
-	mu      sync.Mutex // guards what follows
-	named   map[ident.AccountID]held
-	loose   map[chunk.Hash]piece // stored since, and not found in a space yet
-	looseOf map[ident.AccountID]int64
-	exact   bool  // named was counted, not guessed
-	keptTo  int64 // the last figure of Given that others were found within
+	mu                 sync.Mutex // guards what follows
+	countedUsage       map[ident.AccountID]accountUsage
+	pendingChunks      map[chunk.Hash]pendingChunk // stored since, and not found in a space yet
+	pendingBytes       map[ident.AccountID]int64
+	isCounted          bool  // named was counted, not guessed
+	lastSatisfiedQuota int64 // the last figure of Given that others were found within
 }
 
-// held is what the spaces of one person have here.
-type held struct{ chunks, inline int64 }
+// accountUsage is what the spaces of one person have here.
+type accountUsage struct{ chunkBytes, inlineBytes int64 }
 
-type piece struct {
-	who  ident.AccountID
-	size int64
+type pendingChunk struct {
+	account ident.AccountID
+	size    int64
 }
 
 // New returns a Ledger that knows of nobody's bytes.
 func New(chunks *chunk.Store) *Ledger {
-	l := &Ledger{chunks: chunks, writing: semaphore.NewWeighted(writers)}
-	l.Forget()
+	l := &Ledger{chunks: chunks, writeSem: semaphore.NewWeighted(maxConcurrentWrites)}
+	l.Reset()
 	return l
 }
 
-// Disk returns the bytes that chunks have and may have, and the keeper's part of them; zeros where that is not known.
+// DiskCapacity returns the bytes that chunks have and may have, and the keeper's part of them; zeros where that is not known.
 // What other programs have of the disk is no part of it.
-func (l *Ledger) Disk(t Terms) (all, reserved int64) { return l.disk(t, l.free()) }
+func (l *Ledger) DiskCapacity(t Policy) (all, reserved int64) {
+	return l.capacityFromFree(t, l.freeBytes())
+}
 
-func (l *Ledger) free() int64 { return plenty - l.chunks.Lacks(plenty) }
+func (l *Ledger) freeBytes() int64 { return unlimitedBytes - l.chunks.SpaceDeficit(unlimitedBytes) }
 
-func (l *Ledger) disk(t Terms, free int64) (all, reserved int64) {
-	if free == plenty {
+func (l *Ledger) capacityFromFree(t Policy, free int64) (all, reserved int64) {
+	if free == unlimitedBytes {
 		return 0, 0
 	}
-	_, used := l.chunks.Counted()
-	if all = max(1, used+free); t.Part > 0 {
-		reserved = all / t.Part
+	_, used := l.chunks.CachedUsage()
+	if all = max(1, used+free); t.KeeperReserveDivisor > 0 {
+		reserved = all / t.KeeperReserveDivisor
 	}
 	return all, reserved
 }
 
-// Left returns a person's room. Who is not known, "", has that of others without a bound of their own.
-func (l *Ledger) Left(t Terms, who ident.AccountID) Left {
-	free := l.free()
-	left := Left{free, Disk, free}
-	if t.own(who) {
-		return left
+// RemainingFor returns a person's room. Who is not known, "", has that of others without a bound of their own.
+func (l *Ledger) RemainingFor(t Policy, account ident.AccountID) Remaining {
+	free := l.freeBytes()
+	remaining := Remaining{free, LimitDisk, free}
+	if t.isKeeper(account) {
+		return remaining
 	}
-	if _, reserved := l.disk(t, left.Bytes); left.Bytes >= chunk.Size {
+	if _, reserved := l.capacityFromFree(t, remaining.Bytes); remaining.Bytes >= chunk.MaxSize {
 		// mutant: others fill the keeper's part
-		left = left.within(left.Bytes-reserved, KeepersPart)
+		remaining = remaining.cappedAt(remaining.Bytes-reserved, LimitKeeperReserve)
 	} else { // the keeper has none either
-		left.Bytes -= reserved
+		remaining.Bytes -= reserved
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.holds(t) {
-		left = left.within(t.Given-l.others(t), Given)
+	if l.isOthersQuotaEnforced(t) {
+		remaining = remaining.cappedAt(t.OthersQuota-l.bytesUsedByOthers(t), LimitOthersQuota)
 	}
-	if room, ok := t.Room[who]; ok {
-		left = left.within(room-l.has(who), Personal)
+	if accountQuota, ok := t.AccountQuotas[account]; ok {
+		remaining = remaining.cappedAt(accountQuota-l.bytesUsedBy(account), LimitAccountQuota)
 	}
-	return left
+	return remaining
 }
 
-// Tight reports whether anybody lacks room for n bytes.
-func (l *Ledger) Tight(t Terms, n int64) bool {
-	for who := range t.Room {
-		if l.Left(t, who).Lacks(n) > 0 {
+// IsAnyUserShort reports whether anybody lacks room for n bytes.
+func (l *Ledger) IsAnyUserShort(t Policy, n int64) bool {
+	for account := range t.AccountQuotas {
+		if l.RemainingFor(t, account).Shortfall(n) > 0 {
 			return true
 		}
 	}
-	return l.Left(t, "").Lacks(n) > 0
+	return l.RemainingFor(t, "").Shortfall(n) > 0
 }
 
-// holds reports whether Given is a bound; until it is counted, it may be one. The caller holds mu.
-func (l *Ledger) holds(t Terms) bool {
+// isOthersQuotaEnforced reports whether Given is a bound; until it is counted, it may be one. The caller holds mu.
+func (l *Ledger) isOthersQuotaEnforced(t Policy) bool {
 	// mutant: a figure from before holds unconfirmed
-	if t.Confirmed || !l.exact || l.keptTo == t.Given {
-		return t.Given > 0
+	if t.QuotaConfirmed || !l.isCounted || l.lastSatisfiedQuota == t.OthersQuota {
+		return t.OthersQuota > 0
 	}
 	return false
 }
 
-func (l *Ledger) has(who ident.AccountID) int64 {
-	return l.named[who].chunks + l.named[who].inline + l.looseOf[who]
+func (l *Ledger) bytesUsedBy(account ident.AccountID) int64 {
+	return l.countedUsage[account].chunkBytes + l.countedUsage[account].inlineBytes + l.pendingBytes[account]
 }
 
-// others is all that is not known to be the keeper's, garbage too. The caller holds mu.
-func (l *Ledger) others(t Terms) int64 {
-	chunks, inline := l.ofOthers(t)
-	if !l.exact {
-		return chunks + inline + l.looseOfOthers(t)
+// bytesUsedByOthers is all that is not known to be the keeper's, garbage too. The caller holds mu.
+func (l *Ledger) bytesUsedByOthers(t Policy) int64 {
+	chunks, inline := l.countedBytesOfOthers(t)
+	if !l.isCounted {
+		return chunks + inline + l.pendingBytesOfOthers(t)
 	}
-	return l.notTheKeepers(t) + inline
+	return l.nonKeeperChunkBytes(t) + inline
 }
 
-func (l *Ledger) notTheKeepers(t Terms) int64 {
-	_, all := l.chunks.Counted()
+func (l *Ledger) nonKeeperChunkBytes(t Policy) int64 {
+	_, all := l.chunks.CachedUsage()
 	if t.Keeper == "" {
 		return all
 	}
-	return max(0, all-l.named[t.Keeper].chunks-l.looseOf[t.Keeper])
+	return max(0, all-l.countedUsage[t.Keeper].chunkBytes-l.pendingBytes[t.Keeper])
 }
 
-func (l *Ledger) ofOthers(t Terms) (chunks, inline int64) {
-	for who, h := range l.named {
-		if !t.own(who) {
-			chunks, inline = chunks+h.chunks, inline+h.inline
+func (l *Ledger) countedBytesOfOthers(t Policy) (chunks, inline int64) {
+	for account, h := range l.countedUsage {
+		if !t.isKeeper(account) {
+			chunks, inline = chunks+h.chunkBytes, inline+h.inlineBytes
 		}
 	}
 	return chunks, inline
 }
 
-func (l *Ledger) looseOfOthers(t Terms) (bytes int64) {
-	for who, n := range l.looseOf {
-		if !t.own(who) {
+func (l *Ledger) pendingBytesOfOthers(t Policy) (bytes int64) {
+	for account, n := range l.pendingBytes {
+		if !t.isKeeper(account) {
 			bytes += n
 		}
 	}
 	return bytes
 }
 
-// Use is how the room that a keeper gives is used.
-type Use struct {
-	// Others is the bytes that count against it; Loose of them are on their way into a space, or were.
-	Others, Loose int64
-	// Unconfirmed says that the figure is exceeded and bounds nothing.
-	Unconfirmed bool
+// OthersUsage is how the room that a keeper gives is used.
+type OthersUsage struct {
+	// UsedBytes is the bytes that count against it; Loose of them are on their way into a space, or were.
+	UsedBytes, PendingBytes int64
+	// QuotaUnconfirmed says that the figure is exceeded and bounds nothing.
+	QuotaUnconfirmed bool
 }
 
-// Use returns that; false while it is not counted.
-func (l *Ledger) Use(t Terms) (Use, bool) {
+// UsageByOthers returns that; false while it is not counted.
+func (l *Ledger) UsageByOthers(t Policy) (OthersUsage, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.exact {
-		return Use{}, false
+	if !l.isCounted {
+		return OthersUsage{}, false
 	}
-	return Use{l.others(t), l.looseOfOthers(t), t.Given > 0 && !l.holds(t)}, true
+	return OthersUsage{l.bytesUsedByOthers(t), l.pendingBytesOfOthers(t), t.OthersQuota > 0 && !l.isOthersQuotaEnforced(t)}, true
 }
 
-// Admit is a chunk.Gate for a person's chunk. Near the end of the room one is written at a time: else each would
+// AdmitChunk is a chunk.WriteGate for a person's chunk. Near the end of the room one is written at a time: else each would
 // count on the same bytes, or count another's twice.
-func (l *Ledger) Admit(ctx context.Context, t Terms, who ident.AccountID, h chunk.Hash, n int64) (done func(stored bool), err error) {
+func (l *Ledger) AdmitChunk(ctx context.Context, t Policy, account ident.AccountID, h chunk.Hash, n int64) (done func(stored bool), err error) {
 	release := func() {}
-	if !t.own(who) && (t.Counts() || t.Part > 0) {
-		if release, err = l.book(ctx, t, who, n); err != nil {
+	if !t.isKeeper(account) && (t.NeedsAccounting() || t.KeeperReserveDivisor > 0) {
+		if release, err = l.reserveBytes(ctx, t, account, n); err != nil {
 			return nil, err
 		}
 	}
 	return func(stored bool) {
-		if stored && t.Counts() {
-			l.note(h, piece{who, n})
+		if stored && t.NeedsAccounting() {
+			l.addPending(h, pendingChunk{account, n})
 		}
 		release()
 	}, nil
 }
 
-func (l *Ledger) book(ctx context.Context, t Terms, who ident.AccountID, n int64) (release func(), err error) {
-	if err := l.writing.Acquire(ctx, 1); err != nil {
+func (l *Ledger) reserveBytes(ctx context.Context, t Policy, account ident.AccountID, n int64) (release func(), err error) {
+	if err := l.writeSem.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	release = func() { l.booked.Add(-n); l.writing.Release(1) }
-	if booked := l.booked.Add(n); l.Left(t, who).Lacks(booked) == 0 {
+	release = func() { l.inFlightBytes.Add(-n); l.writeSem.Release(1) }
+	if inFlight := l.inFlightBytes.Add(n); l.RemainingFor(t, account).Shortfall(inFlight) == 0 {
 		return release, nil
 	}
 	release()
-	if err := l.writing.Acquire(ctx, writers); err != nil {
+	if err := l.writeSem.Acquire(ctx, maxConcurrentWrites); err != nil {
 		return nil, err
 	}
-	release = func() { l.writing.Release(writers) }
-	if err := l.Left(t, who).Spare(n); err != nil {
+	release = func() { l.writeSem.Release(maxConcurrentWrites) }
+	if err := l.RemainingFor(t, account).CheckFits(n); err != nil {
 		release()
 		return nil, err
 	}
 	return release, nil
 }
 
-func (l *Ledger) note(h chunk.Hash, p piece) {
+func (l *Ledger) addPending(h chunk.Hash, p pendingChunk) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.drop(h)
-	l.loose[h] = p
-	l.looseOf[p.who] += p.size
+	l.removePending(h)
+	l.pendingChunks[h] = p
+	l.pendingBytes[p.account] += p.size
 }
 
-// drop ends a chunk's being loose. The caller holds mu.
-func (l *Ledger) drop(h chunk.Hash) {
-	if p, ok := l.loose[h]; ok {
-		l.looseOf[p.who] -= p.size
-		delete(l.loose, h)
+// removePending ends a chunk's being loose. The caller holds mu.
+func (l *Ledger) removePending(h chunk.Hash) {
+	if p, ok := l.pendingChunks[h]; ok {
+		l.pendingBytes[p.account] -= p.size
+		delete(l.pendingChunks, h)
 	}
 }

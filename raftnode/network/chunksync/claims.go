@@ -9,56 +9,56 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// tooSlow is how long a holder may take for a chunk before an idle one is asked for it too.
-const tooSlow = 2 * time.Second
+// slowHolderTimeout is how long a holder may take for a chunk before an idle one is asked for it too.
+const slowHolderTimeout = 2 * time.Second
 
-// claims is who is asked for which chunk, over all fetches of a box: so none crosses a line twice, whoever wants it.
-type claims struct {
-	mu      sync.Mutex // guards all below
-	asked   map[chunk.Hash][]claim
-	changed chan struct{} // closed and replaced when one ends
+// claimTable is who is asked for which chunk, over all fetches of a box: so none crosses a line twice, whoever wants it.
+type claimTable struct {
+	mu       sync.Mutex // guards all below
+	byChunk  map[chunk.Hash][]chunkClaim
+	released chan struct{} // closed and replaced when one ends
 }
 
-type claim struct {
-	box   ident.BoxID
-	since time.Time
+type chunkClaim struct {
+	box         ident.BoxID
+	requestedAt time.Time
 }
 
-func newClaims() *claims {
-	return &claims{asked: make(map[chunk.Hash][]claim), changed: make(chan struct{})}
+func newClaimTable() *claimTable {
+	return &claimTable{byChunk: make(map[chunk.Hash][]chunkClaim), released: make(chan struct{})}
 }
 
-// take claims a chunk for a holder, if nobody is asked for it, or only one other that is too slow.
-func (c *claims) take(h chunk.Hash, box ident.BoxID) bool {
+// tryClaim claims a chunk for a holder, if nobody is asked for it, or only one other that is too slow.
+func (c *claimTable) tryClaim(h chunk.Hash, box ident.BoxID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	asked := c.asked[h]
-	if len(asked) > 1 || len(asked) == 1 && (asked[0].box == box || time.Since(asked[0].since) < tooSlow) {
+	existing := c.byChunk[h]
+	if len(existing) > 1 || len(existing) == 1 && (existing[0].box == box || time.Since(existing[0].requestedAt) < slowHolderTimeout) {
 		return false
 	}
-	c.asked[h] = append(asked, claim{box, time.Now()})
+	c.byChunk[h] = append(existing, chunkClaim{box, time.Now()})
 	return true
 }
 
 // release ends claims of a holder. What it has brought is stored before.
-func (c *claims) release(box ident.BoxID, hs ...chunk.Hash) {
+func (c *claimTable) release(box ident.BoxID, hs ...chunk.Hash) {
 	if len(hs) == 0 {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, h := range hs {
-		if c.asked[h] = slices.DeleteFunc(c.asked[h], func(c claim) bool { return c.box == box }); len(c.asked[h]) == 0 {
-			delete(c.asked, h)
+		if c.byChunk[h] = slices.DeleteFunc(c.byChunk[h], func(c chunkClaim) bool { return c.box == box }); len(c.byChunk[h]) == 0 {
+			delete(c.byChunk, h)
 		}
 	}
-	close(c.changed)
-	c.changed = make(chan struct{})
+	close(c.released)
+	c.released = make(chan struct{})
 }
 
-// news is closed when the next claim ends.
-func (c *claims) news() <-chan struct{} {
+// releaseSignal is closed when the next claim ends.
+func (c *claimTable) releaseSignal() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.changed
+	return c.released
 }

@@ -18,13 +18,13 @@ import (
 const fetchService = "redhen/chunk-fetch/1"
 
 const (
-	holders = 4 // that are fetched from at a time
-	// A holder is asked for two chunks more than it has brought in the last askAhead: so its line
+	maxParallelHolders = 4 // that are fetched from at a time
+	// A holder is asked for two chunks more than it has brought in the last deliveryRateWindow: so its line
 	// stays full, and a slow one owes little.
-	askAhead  = 500 * time.Millisecond
-	mostAsked = 64
+	deliveryRateWindow   = 500 * time.Millisecond
+	maxPipelinedRequests = 64
 
-	maxFailures = 4 // in a row, before a holder is left
+	maxHolderFailures = 4 // in a row, before a holder is left
 )
 
 // Fetch brings chunks here from those that hold them, from several at once, and
@@ -33,35 +33,35 @@ const (
 // another Fetch has asked for is waited for. After an
 // error, what could be had is here; the error is chunk.ErrMissing only when every holder was reached
 // and some chunks are with none of them.
-func (x *Exchange) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash, done func(chunk.Hash)) error {
+func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash, done func(chunk.Hash)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if done == nil {
 		done = func(chunk.Hash) {}
 	}
-	t := newTask(from, x.claims, done)
+	t := newFetchTask(from, x.claims, done)
 	seen := make(map[chunk.Hash]bool, len(hs))
 	for _, h := range hs {
 		switch {
 		case seen[h]:
 		case x.cfg.Chunks.Has(h):
-			t.call(h)
+			t.notifyFetched(h)
 		default:
-			t.add(h)
+			t.addChunk(h)
 		}
 		seen[h] = true
 	}
-	t.look()
+	t.finishIfEmpty()
 	var wg sync.WaitGroup
-	seats := make(chan struct{}, holders)
+	slots := make(chan struct{}, maxParallelHolders)
 	for i, box := range from {
 		wg.Go(func() { // ends when nothing is left, when the box fails, or with ctx
-			s := &supplier{x: x, task: t, i: i, box: box, service: fetchService}
-			t.leave(i, s.work(ctx, seats))
+			s := &fetchWorker{syncer: x, task: t, holderIndex: i, box: box, service: fetchService}
+			t.removeHolder(i, s.run(ctx, slots))
 		})
 	}
 	select {
-	case <-t.over:
+	case <-t.finished:
 	case <-ctx.Done():
 	}
 	cancelled := ctx.Err()
@@ -73,35 +73,35 @@ func (x *Exchange) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Has
 	return nil
 }
 
-// supplier is one holder's part in a task.
-type supplier struct {
-	x       *Exchange
-	task    *task
-	i       int
-	box     ident.BoxID
-	service string
+// fetchWorker is one holder's part in a task.
+type fetchWorker struct {
+	syncer      *Syncer
+	task        *fetchTask
+	holderIndex int
+	box         ident.BoxID
+	service     string
 
-	asked    []chunk.Hash // claimed, in the order of the requests
-	brought  []time.Time  // when, within askAhead
-	failures int          // sessions that failed since its last answer
+	claimed          []chunk.Hash // claimed, in the order of the requests
+	recentDeliveries []time.Time  // when, within deliveryRateWindow
+	failures         int          // sessions that failed since its last answer
 }
 
-// work works on the task, sitting down only while there is something to ask for.
-func (s *supplier) work(ctx context.Context, seats chan struct{}) error {
-	defer s.giveBack()
-	for s.await(ctx) {
-		if err := sit(ctx, seats); err != nil {
+// run works on the task, sitting down only while there is something to ask for.
+func (s *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
+	defer s.releaseClaims()
+	for s.waitForClaim(ctx) {
+		if err := acquireSlot(ctx, slots); err != nil {
 			return err
 		}
-		err := s.x.patiently(ctx, func() (bool, error) {
-			n, err := s.session(ctx)
-			if errors.Is(err, transport.ErrNoService) && s.service != getService {
+		err := s.syncer.retryWithBackoff(ctx, func() (bool, error) {
+			n, err := s.runSession(ctx)
+			if errors.Is(err, transport.ErrServiceNotOffered) && s.service != getService {
 				s.service = getService
-				n, err = s.session(ctx)
+				n, err = s.runSession(ctx)
 			}
 			return n > 0, s.countFailure(n, err)
 		})
-		<-seats
+		<-slots
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.box.Short(), err)
 		}
@@ -112,32 +112,32 @@ func (s *supplier) work(ctx context.Context, seats chan struct{}) error {
 // countFailure makes an error final when the holder has failed too often without bringing anything.
 // A retry that finds all chunks claimed by other holders ends without an error, so the count of
 // patiently would begin anew, and three stalled holders would take turns for ever.
-func (s *supplier) countFailure(answers int, err error) error {
-	if answers > 0 {
+func (s *fetchWorker) countFailure(responses int, err error) error {
+	if responses > 0 {
 		s.failures = 0
 	}
-	if _, done := errors.AsType[final](err); err == nil || done {
+	if _, done := errors.AsType[permanentError](err); err == nil || done {
 		return err
 	}
-	if s.failures++; s.failures >= maxFailures {
-		return final{err}
+	if s.failures++; s.failures >= maxHolderFailures {
+		return permanentError{err}
 	}
 	return err
 }
 
-// await waits until it has claimed a chunk; false when the task or ctx has ended.
-func (s *supplier) await(ctx context.Context) bool {
-	look := time.NewTicker(tooSlow / 8) // somebody may have become too slow
-	defer look.Stop()
+// waitForClaim waits until it has claimed a chunk; false when the task or ctx has ended.
+func (s *fetchWorker) waitForClaim(ctx context.Context) bool {
+	ticker := time.NewTicker(slowHolderTimeout / 8) // somebody may have become too slow
+	defer ticker.Stop()
 	for {
-		news := s.x.claims.news()
-		if s.claim() {
+		released := s.syncer.claims.releaseSignal()
+		if s.claimNext() {
 			return true
 		}
 		select {
-		case <-news:
-		case <-look.C:
-		case <-s.task.over:
+		case <-released:
+		case <-ticker.C:
+		case <-s.task.finished:
 			return false
 		case <-ctx.Done():
 			return false
@@ -145,75 +145,75 @@ func (s *supplier) await(ctx context.Context) bool {
 	}
 }
 
-// claim adds one to asked, if there is any. What has come by another way meanwhile is done.
-func (s *supplier) claim() bool {
+// claimNext adds one to asked, if there is any. What has come by another way meanwhile is done.
+func (s *fetchWorker) claimNext() bool {
 	for {
-		h, ok := s.task.next(s.i)
+		h, ok := s.task.claimNextChunk(s.holderIndex)
 		if !ok {
 			return false
 		}
-		if !s.x.cfg.Chunks.Has(h) {
-			s.asked = append(s.asked, h)
+		if !s.syncer.cfg.Chunks.Has(h) {
+			s.claimed = append(s.claimed, h)
 			return true
 		}
-		s.task.arrived(h)
-		s.x.claims.release(s.box, h)
+		s.task.markFetched(h)
+		s.syncer.claims.release(s.box, h)
 	}
 }
 
-func (s *supplier) giveBack() {
-	s.x.claims.release(s.box, s.asked...)
-	s.asked = nil
+func (s *fetchWorker) releaseClaims() {
+	s.syncer.claims.release(s.box, s.claimed...)
+	s.claimed = nil
 }
 
-// session is one stream: it keeps some requests under way, and ends when there
+// runSession is one stream: it keeps some requests under way, and ends when there
 // is nothing to ask for. It returns how many answers it got.
-func (s *supplier) session(ctx context.Context) (n int, err error) {
-	defer s.giveBack()
-	f, err := s.x.dial(ctx, s.box, s.service)
+func (s *fetchWorker) runSession(ctx context.Context) (n int, err error) {
+	defer s.releaseClaims()
+	f, err := s.syncer.dial(ctx, s.box, s.service)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { f.close(err) }()
-	for _, h := range s.asked {
-		if err := f.request(h); err != nil {
+	for _, h := range s.claimed {
+		if err := f.requestChunk(h); err != nil {
 			return 0, err
 		}
 	}
 	for ; ; n++ {
-		s.brought = slices.DeleteFunc(s.brought, func(at time.Time) bool { return time.Since(at) > askAhead })
-		for len(s.asked) < min(2+len(s.brought), mostAsked) && s.claim() {
-			if err := f.request(s.asked[len(s.asked)-1]); err != nil {
+		s.recentDeliveries = slices.DeleteFunc(s.recentDeliveries, func(at time.Time) bool { return time.Since(at) > deliveryRateWindow })
+		for len(s.claimed) < min(2+len(s.recentDeliveries), maxPipelinedRequests) && s.claimNext() {
+			if err := f.requestChunk(s.claimed[len(s.claimed)-1]); err != nil {
 				return n, err
 			}
 		}
-		if len(s.asked) == 0 {
+		if len(s.claimed) == 0 {
 			return n, nil
 		}
-		if err := s.receive(ctx, f, s.asked[0]); err != nil {
+		if err := s.receiveChunk(ctx, f, s.claimed[0]); err != nil {
 			return n, err
 		}
-		s.x.claims.release(s.box, s.asked[0])
-		s.asked, s.brought = s.asked[1:], append(s.brought, time.Now())
+		s.syncer.claims.release(s.box, s.claimed[0])
+		s.claimed, s.recentDeliveries = s.claimed[1:], append(s.recentDeliveries, time.Now())
 	}
 }
 
-// receive takes one answer, and stores its chunk unless another holder was quicker.
-func (s *supplier) receive(ctx context.Context, f *flow, h chunk.Hash) error {
-	b, err := s.x.response(f, s.box, h)
+// receiveChunk takes one answer, and stores its chunk unless another holder was quicker.
+func (s *fetchWorker) receiveChunk(ctx context.Context, f *watchedStream, h chunk.Hash) error {
+	b, err := s.syncer.readChunkResponse(f, s.box, h)
 	if errors.Is(err, chunk.ErrMissing) {
-		s.task.lacks(s.i, h)
+		s.task.markMissingAtHolder(s.holderIndex, h)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if s.task.needs(h) {
-		if err := s.x.keep(spaceOf(ctx), h, b); err != nil {
+	if s.task.needsChunk(h) {
+		if err := s.syncer.storeReceivedChunk(spaceFromContext(ctx), h, b); err != nil {
 			s.task.fail(err)
-			return final{err}
+			return permanentError{err}
 		}
-		s.task.arrived(h)
+		s.task.markFetched(h)
 	}
 	return nil
 }

@@ -12,54 +12,54 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// tally counts what Fetch reports.
-type tally struct {
-	mu    sync.Mutex
-	n     map[chunk.Hash]int
-	again bool // a second call while one was running
+// fetchRecorder counts what Fetch reports.
+type fetchRecorder struct {
+	mu                sync.Mutex
+	reportCounts      map[chunk.Hash]int
+	sawConcurrentCall bool // a second call while one was running
 }
 
-func (c *tally) done(h chunk.Hash) {
+func (c *fetchRecorder) record(h chunk.Hash) {
 	if !c.mu.TryLock() {
-		c.again = true
+		c.sawConcurrentCall = true
 		c.mu.Lock()
 	}
 	defer c.mu.Unlock()
-	if c.n == nil {
-		c.n = make(map[chunk.Hash]int)
+	if c.reportCounts == nil {
+		c.reportCounts = make(map[chunk.Hash]int)
 	}
-	c.n[h]++
+	c.reportCounts[h]++
 }
 
-// each fails the test unless exactly these were reported, once each.
-func (c *tally) each(t *testing.T, hs []chunk.Hash) {
+// assertEachOnce fails the test unless exactly these were reported, once each.
+func (c *fetchRecorder) assertEachOnce(t *testing.T, hs []chunk.Hash) {
 	t.Helper()
 	for i, h := range hs {
-		if c.n[h] != 1 {
-			t.Errorf("chunk %d was reported %d times", i, c.n[h])
+		if c.reportCounts[h] != 1 {
+			t.Errorf("chunk %d was reported %d times", i, c.reportCounts[h])
 		}
 	}
-	if len(c.n) != len(hs) || c.again {
-		t.Errorf("%d chunks reported, want %d; two at a time: %v", len(c.n), len(hs), c.again)
+	if len(c.reportCounts) != len(hs) || c.sawConcurrentCall {
+		t.Errorf("%d chunks reported, want %d; two at a time: %v", len(c.reportCounts), len(hs), c.sawConcurrentCall)
 	}
 }
 
-func TestFetchSharesTheWork(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(40, 100_000)
-		b.fill(bs, berts, carls)
-		b.fill(bs[:5], annas)
-		b.SetUpload(berts, 1<<20)
-		b.SetUpload(carls, 1<<20)
-		var c tally
+func TestFetch_SplitsWorkAmongHolders(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(40, 100_000)
+		b.addChunks(bs, bertBox, carlBox)
+		b.addChunks(bs[:5], annaBox)
+		b.SetUploadRate(bertBox, 1<<20)
+		b.SetUploadRate(carlBox, 1<<20)
+		var c fetchRecorder
 		begin := time.Now()
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts, carls}, append(hs, hs[0], hs[39]), c.done); err != nil {
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox, carlBox}, append(hs, hs[0], hs[39]), c.record); err != nil {
 			t.Fatal(err)
 		}
-		c.each(t, hs)
-		b.stores[annas].hasAll(t, hs)
-		one, _ := b.stores[berts].counts()
-		two, _ := b.stores[carls].counts()
+		c.assertEachOnce(t, hs)
+		b.stores[annaBox].assertHasAll(t, hs)
+		one, _ := b.stores[bertBox].getAndPutCounts()
+		two, _ := b.stores[carlBox].getAndPutCounts()
 		if one+two != 35 || one < 15 || two < 15 {
 			t.Errorf("the holders sent %d and %d chunks, want half of 35 each", one, two)
 		}
@@ -69,86 +69,86 @@ func TestFetchSharesTheWork(t *testing.T) {
 	})
 }
 
-func TestFetchOfNothing(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(1, 100)
-		b.fill(bs, annas)
-		for _, from := range [][]ident.BoxID{nil, {berts}} {
-			if err := b.x[annas].Fetch(t.Context(), from, nil, nil); err != nil {
+func TestFetch_WithNoChunksOrHolders(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(1, 100)
+		b.addChunks(bs, annaBox)
+		for _, from := range [][]ident.BoxID{nil, {bertBox}} {
+			if err := b.syncers[annaBox].Fetch(t.Context(), from, nil, nil); err != nil {
 				t.Error(err)
 			}
-			if err := b.x[annas].Fetch(t.Context(), from, hs, nil); err != nil {
+			if err := b.syncers[annaBox].Fetch(t.Context(), from, hs, nil); err != nil {
 				t.Error(err)
 			}
 		}
-		_, gone := someChunks(2, 50)
-		if err := b.x[annas].Fetch(t.Context(), nil, gone, nil); !errors.Is(err, chunk.ErrMissing) {
+		_, gone := makeChunks(2, 50)
+		if err := b.syncers[annaBox].Fetch(t.Context(), nil, gone, nil); !errors.Is(err, chunk.ErrMissing) {
 			t.Errorf("from nobody: got %v", err)
 		}
 	})
 }
 
-func TestFetchSurvivesTheLossOfAHolder(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(40, 100_000)
-		b.fill(bs, berts, carls)
-		b.SetUpload(berts, 1<<20)
-		b.SetUpload(carls, 1<<20)
-		b.stores[annas].onPut = func(n int) {
+func TestFetch_SurvivesLossOfHolder(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(40, 100_000)
+		b.addChunks(bs, bertBox, carlBox)
+		b.SetUploadRate(bertBox, 1<<20)
+		b.SetUploadRate(carlBox, 1<<20)
+		b.stores[annaBox].onPut = func(n int) {
 			if n == 10 {
-				b.Leave(berts)
+				b.Leave(bertBox)
 			}
 		}
-		var c tally
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts, carls}, hs, c.done); err != nil {
+		var c fetchRecorder
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox, carlBox}, hs, c.record); err != nil {
 			t.Fatal(err)
 		}
-		c.each(t, hs)
-		b.stores[annas].hasAll(t, hs)
+		c.assertEachOnce(t, hs)
+		b.stores[annaBox].assertHasAll(t, hs)
 	})
 }
 
-func TestFetchResumesWithTheOnlyHolder(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(40, 100_000)
-		b.fill(bs, berts)
-		b.SetUpload(berts, 1<<20)
-		b.stores[annas].onPut = func(n int) {
+func TestFetch_ResumesAfterOnlyHolderRestarts(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(40, 100_000)
+		b.addChunks(bs, bertBox)
+		b.SetUploadRate(bertBox, 1<<20)
+		b.stores[annaBox].onPut = func(n int) {
 			if n%15 == 0 {
-				b.start(berts)
+				b.startBox(bertBox)
 			}
 		}
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts}, hs, nil); err != nil {
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox}, hs, nil); err != nil {
 			t.Fatal(err)
 		}
-		b.stores[annas].hasAll(t, hs)
-		if sent, _ := b.stores[berts].counts(); sent > 40+3*window {
+		b.stores[annaBox].assertHasAll(t, hs)
+		if sent, _ := b.stores[bertBox].getAndPutCounts(); sent > 40+3*maxChunksInFlight {
 			t.Errorf("%d chunks were sent for 40", sent)
 		}
 	})
 }
 
-func TestFetchLeavesALyingHolder(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(20, 10_000)
-		b.fill(bs, berts, carls)
-		b.stores[berts].lie = true
-		var c tally
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts, carls}, hs, c.done); err != nil {
+func TestFetch_AbandonsHolderSendingCorruptData(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(20, 10_000)
+		b.addChunks(bs, bertBox, carlBox)
+		b.stores[bertBox].corruptReads = true
+		var c fetchRecorder
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox, carlBox}, hs, c.record); err != nil {
 			t.Fatal(err)
 		}
-		c.each(t, hs)
-		if asked, _ := b.stores[berts].counts(); asked > window {
+		c.assertEachOnce(t, hs)
+		if asked, _ := b.stores[bertBox].getAndPutCounts(); asked > maxChunksInFlight {
 			t.Errorf("the liar was asked for %d chunks", asked)
 		}
-		_, more := someChunks(25, 10_001)
-		b.fill(func() [][]byte { bs, _ := someChunks(25, 10_001); return bs }(), berts)
-		err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts}, more, nil)
-		if !errors.Is(err, ErrContent) || errors.Is(err, chunk.ErrMissing) {
+		_, more := makeChunks(25, 10_001)
+		b.addChunks(func() [][]byte { bs, _ := makeChunks(25, 10_001); return bs }(), bertBox)
+		err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox}, more, nil)
+		if !errors.Is(err, ErrContentMismatch) || errors.Is(err, chunk.ErrMissing) {
 			t.Errorf("from the liar alone: got %v, want ErrContent", err)
 		}
 		for _, h := range more {
-			if b.stores[annas].Has(h) {
+			if b.stores[annaBox].Has(h) {
 				t.Error("a lie was stored")
 			}
 		}
@@ -156,72 +156,72 @@ func TestFetchLeavesALyingHolder(t *testing.T) {
 }
 
 // What a slow holder owes is asked of an idle one, and nobody waits for the slow one.
-func TestFetchLeavesASlowHolder(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(20, chunk.Size)
-		b.fill(bs, berts, carls)
-		b.SetUpload(berts, 4<<10) // a chunk in 256 s
-		b.SetUpload(carls, 4<<20)
-		var c tally
+func TestFetch_BypassesSlowHolder(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(20, chunk.MaxSize)
+		b.addChunks(bs, bertBox, carlBox)
+		b.SetUploadRate(bertBox, 4<<10) // a chunk in 256 s
+		b.SetUploadRate(carlBox, 4<<20)
+		var c fetchRecorder
 		begin := time.Now()
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts, carls}, hs, c.done); err != nil {
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox, carlBox}, hs, c.record); err != nil {
 			t.Fatal(err)
 		}
-		c.each(t, hs)
+		c.assertEachOnce(t, hs)
 		if took := time.Since(begin); took > 15*time.Second {
 			t.Errorf("20 MiB took %v beside a slow holder", took)
 		}
 	})
 }
 
-func TestFetchStallsAlone(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(20, chunk.Size)
-		b.fill(bs, berts)
-		b.SetUpload(berts, 1<<20)
-		b.SetNotice(time.Hour)
-		time.AfterFunc(5*time.Second, func() { b.Cut(berts, annas) })
+func TestFetch_FailsWhenOnlyHolderStalls(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(20, chunk.MaxSize)
+		b.addChunks(bs, bertBox)
+		b.SetUploadRate(bertBox, 1<<20)
+		b.SetFailureDetectionDelay(time.Hour)
+		time.AfterFunc(5*time.Second, func() { b.CutLink(bertBox, annaBox) })
 		begin := time.Now()
-		err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts}, hs, nil)
+		err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox}, hs, nil)
 		if !errors.Is(err, ErrStalled) && !errors.Is(err, transport.ErrUnreachable) {
 			t.Errorf("got %v", err)
 		}
-		if took := time.Since(begin); took > 5*time.Second+6*usualPatience {
+		if took := time.Since(begin); took > 5*time.Second+6*defaultStallTimeout {
 			t.Errorf("it took %v", took)
 		}
 	})
 }
 
 func TestFetch_EndsWhenAllHoldersStall(t *testing.T) {
-	stalled := []ident.BoxID{berts, carls, dodos}
-	run(t, append([]ident.BoxID{annas}, stalled...), func(t *testing.T, b *bench) {
-		_, hs := someChunks(1, 1000)
+	stalled := []ident.BoxID{bertBox, carlBox, dodoBox}
+	runWithBoxes(t, append([]ident.BoxID{annaBox}, stalled...), func(t *testing.T, b *testEnv) {
+		_, hs := makeChunks(1, 1000)
 		for _, box := range stalled {
-			b.x[box].serve(fetchService, func(ctx context.Context, _ ident.BoxID, _ *flow) error {
+			b.syncers[box].registerService(fetchService, func(ctx context.Context, _ ident.BoxID, _ *watchedStream) error {
 				select {
 				case <-ctx.Done():
-				case <-time.After(2 * usualPatience):
+				case <-time.After(2 * defaultStallTimeout):
 				}
 				return ErrStalled
 			})
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		if err := b.x[annas].Fetch(ctx, stalled, hs, nil); !errors.Is(err, ErrStalled) || ctx.Err() != nil {
+		if err := b.syncers[annaBox].Fetch(ctx, stalled, hs, nil); !errors.Is(err, ErrStalled) || ctx.Err() != nil {
 			t.Errorf("got %v, want ErrStalled within the hour", err)
 		}
 	})
 }
 
-func TestFetchFromPartialHolders(t *testing.T) {
-	boxes := []ident.BoxID{annas, "h1", "h2", "h3", "h4", "h5", "h6"}
-	run(t, boxes, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(60, 1000)
+func TestFetch_CombinesPartialHolders(t *testing.T) {
+	boxes := []ident.BoxID{annaBox, "h1", "h2", "h3", "h4", "h5", "h6"}
+	runWithBoxes(t, boxes, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(60, 1000)
 		for i, box := range boxes[1:] {
-			b.fill(bs[i*10:i*10+9], box) // each has its own nine; every tenth is with nobody
+			b.addChunks(bs[i*10:i*10+9], box) // each has its own nine; every tenth is with nobody
 		}
-		var c tally
-		err := b.x[annas].Fetch(t.Context(), boxes[1:], hs, c.done)
+		var c fetchRecorder
+		err := b.syncers[annaBox].Fetch(t.Context(), boxes[1:], hs, c.record)
 		if !errors.Is(err, chunk.ErrMissing) {
 			t.Errorf("got %v, want ErrMissing", err)
 		}
@@ -231,51 +231,51 @@ func TestFetchFromPartialHolders(t *testing.T) {
 				want = append(want, h)
 			}
 		}
-		c.each(t, want)
-		b.stores[annas].hasAll(t, want)
+		c.assertEachOnce(t, want)
+		b.stores[annaBox].assertHasAll(t, want)
 	})
 }
 
 // While one holder is dark nobody knows that a chunk is lost.
-func TestFetchDoesNotCallMissingWhatADarkHolderMayHave(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(10, 1000)
-		b.fill(bs[:9], berts)
-		b.Cut(annas, carls)
-		err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts, carls}, hs, nil)
+func TestFetch_DoesNotReportMissingIfHolderUnreachable(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(10, 1000)
+		b.addChunks(bs[:9], bertBox)
+		b.CutLink(annaBox, carlBox)
+		err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox, carlBox}, hs, nil)
 		if errors.Is(err, chunk.ErrMissing) || !errors.Is(err, transport.ErrUnreachable) {
 			t.Errorf("got %v, want ErrUnreachable", err)
 		}
-		b.stores[annas].hasAll(t, hs[:9])
+		b.stores[annaBox].assertHasAll(t, hs[:9])
 	})
 }
 
 // That the others are called off at the end is no reason for the end.
-func TestWhatComesAfterTheEndDoesNotCount(t *testing.T) {
-	_, hs := someChunks(1, 10)
-	work := newTask([]ident.BoxID{berts, carls}, newClaims(), func(chunk.Hash) {})
-	work.add(hs[0])
+func TestFetchTask_IgnoresErrorsAfterFinish(t *testing.T) {
+	_, hs := makeChunks(1, 10)
+	work := newFetchTask([]ident.BoxID{bertBox, carlBox}, newClaimTable(), func(chunk.Hash) {})
+	work.addChunk(hs[0])
 	for i := range 2 {
-		if h, ok := work.next(i); !ok || h != hs[0] {
+		if h, ok := work.claimNextChunk(i); !ok || h != hs[0] {
 			t.Fatalf("holder %d is asked for nothing", i)
 		}
-		work.lacks(i, hs[0])
-		work.claims.release(work.from[i], hs[0])
+		work.markMissingAtHolder(i, hs[0])
+		work.claims.release(work.holders[i], hs[0])
 	}
-	<-work.over
-	work.leave(0, context.Canceled)
+	<-work.finished
+	work.removeHolder(0, context.Canceled)
 	if err := work.result(nil); !errors.Is(err, chunk.ErrMissing) {
 		t.Errorf("got %v, want ErrMissing", err)
 	}
 }
 
-func TestFetchEndsWhenTheDiskIsFull(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(10, 1000)
-		b.fill(bs, berts)
-		b.stores[annas].fail = func(chunk.Hash) error { return chunk.ErrFull }
+func TestFetch_StopsWhenDiskIsFull(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(10, 1000)
+		b.addChunks(bs, bertBox)
+		b.stores[annaBox].putError = func(chunk.Hash) error { return chunk.ErrDiskFull }
 		begin := time.Now()
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts}, hs, nil); !errors.Is(err, chunk.ErrFull) {
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox}, hs, nil); !errors.Is(err, chunk.ErrDiskFull) {
 			t.Errorf("got %v, want ErrFull", err)
 		}
 		if time.Since(begin) > time.Second {
@@ -284,99 +284,99 @@ func TestFetchEndsWhenTheDiskIsFull(t *testing.T) {
 	})
 }
 
-func TestFetchIsBoundedInMemory(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(60, 1000)
-		b.fill(bs, berts, carls)
-		to := b.stores[annas]
-		to.delay = time.Second
+func TestFetch_BoundsMemoryUse(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(60, 1000)
+		b.addChunks(bs, bertBox, carlBox)
+		to := b.stores[annaBox]
+		to.putDelay = time.Second
 		to.onPut = func(int) {
-			one, _ := b.stores[berts].counts()
-			two, _ := b.stores[carls].counts()
+			one, _ := b.stores[bertBox].getAndPutCounts()
+			two, _ := b.stores[carlBox].getAndPutCounts()
 			to.mu.Lock()
 			defer to.mu.Unlock()
-			if stored := to.puts - to.putting; one+two > stored+2*window {
+			if stored := to.puts - to.activePuts; one+two > stored+2*maxChunksInFlight {
 				t.Errorf("%d chunks were sent while %d are stored", one+two, stored)
 			}
 		}
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts, carls}, hs, nil); err != nil {
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox, carlBox}, hs, nil); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
 func TestGet(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls, dodos}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(4, 1000)
-		b.fill(bs[:1], dodos)
-		b.fill(bs[1:2], berts, carls)
-		b.stores[berts].lie = true
-		holders := []ident.BoxID{berts, carls, dodos}
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox, dodoBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(4, 1000)
+		b.addChunks(bs[:1], dodoBox)
+		b.addChunks(bs[1:2], bertBox, carlBox)
+		b.stores[bertBox].corruptReads = true
+		holders := []ident.BoxID{bertBox, carlBox, dodoBox}
 		for i, h := range hs[:2] {
-			got, err := b.x[annas].Get(t.Context(), holders, h)
+			got, err := b.syncers[annaBox].Get(t.Context(), holders, h)
 			if err != nil || chunk.Sum(got) != h {
 				t.Errorf("chunk %d: %v", i, err)
 			}
-			if b.stores[annas].Has(h) {
+			if b.stores[annaBox].Has(h) {
 				t.Error("Get stored the chunk")
 			}
 		}
-		if _, err := b.x[annas].Get(t.Context(), holders, hs[2]); !errors.Is(err, chunk.ErrMissing) {
+		if _, err := b.syncers[annaBox].Get(t.Context(), holders, hs[2]); !errors.Is(err, chunk.ErrMissing) {
 			t.Errorf("with nobody: got %v, want ErrMissing", err)
 		}
-		b.Leave(dodos)
-		if _, err := b.x[annas].Get(t.Context(), holders, hs[0]); !errors.Is(err, transport.ErrUnreachable) {
+		b.Leave(dodoBox)
+		if _, err := b.syncers[annaBox].Get(t.Context(), holders, hs[0]); !errors.Is(err, transport.ErrUnreachable) {
 			t.Errorf("with a dark one: got %v, want ErrUnreachable", err)
 		}
-		if _, err := b.x[annas].Get(t.Context(), nil, hs[0]); !errors.Is(err, chunk.ErrMissing) {
+		if _, err := b.syncers[annaBox].Get(t.Context(), nil, hs[0]); !errors.Is(err, chunk.ErrMissing) {
 			t.Errorf("from nobody: got %v", err)
 		}
 	})
 }
 
-func TestGetAsksTheNextBesideASlowOne(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(1, chunk.Size)
-		b.fill(bs, berts, carls)
-		b.SetUpload(berts, 1000)
-		b.SetUpload(carls, 10<<20)
+func TestGet_HedgesSlowHolder(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(1, chunk.MaxSize)
+		b.addChunks(bs, bertBox, carlBox)
+		b.SetUploadRate(bertBox, 1000)
+		b.SetUploadRate(carlBox, 10<<20)
 		begin := time.Now()
-		if _, err := b.x[annas].Get(t.Context(), []ident.BoxID{berts, carls}, hs[0]); err != nil {
+		if _, err := b.syncers[annaBox].Get(t.Context(), []ident.BoxID{bertBox, carlBox}, hs[0]); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(begin); took < hedge || took > hedge+time.Second {
+		if took := time.Since(begin); took < hedgeDelay || took > hedgeDelay+time.Second {
 			t.Errorf("it took %v", took)
 		}
 	})
 }
 
-func TestGetOutlastsAShortCut(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(1, 1000)
-		b.fill(bs, berts)
-		b.Cut(annas, berts)
+func TestGet_SurvivesBriefOutage(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(1, 1000)
+		b.addChunks(bs, bertBox)
+		b.CutLink(annaBox, bertBox)
 		time.AfterFunc(2*time.Second, b.Heal)
-		if _, err := b.x[annas].Get(t.Context(), []ident.BoxID{berts}, hs[0]); err != nil {
+		if _, err := b.syncers[annaBox].Get(t.Context(), []ident.BoxID{bertBox}, hs[0]); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-func TestGetRefusesAnswersOfWrongSize(t *testing.T) {
+func TestGet_RejectsInvalidResponses(t *testing.T) {
 	h := chunk.Sum([]byte("x"))
-	for name, a := range map[string]answer{
-		"empty":         {Code: codeDone, Hash: h},
-		"huge":          {Code: codeDone, Hash: h, Size: chunk.Size + 1},
-		"another chunk": {Code: codeDone, Hash: chunk.Sum(nil), Size: 1},
+	for name, a := range map[string]response{
+		"empty":         {Code: codeOK, Hash: h},
+		"huge":          {Code: codeOK, Hash: h, Size: chunk.MaxSize + 1},
+		"another chunk": {Code: codeOK, Hash: chunk.Sum(nil), Size: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-				b.x[berts].serve(getService, func(_ context.Context, _ ident.BoxID, f *flow) error {
-					var q question
-					f.read(&q)
-					return f.write(a, []byte("x")...)
+			runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+				b.syncers[bertBox].registerService(getService, func(_ context.Context, _ ident.BoxID, f *watchedStream) error {
+					var q chunkRequest
+					f.readMessage(&q)
+					return f.writeMessage(a, []byte("x")...)
 				})
-				if _, err := b.x[annas].Get(t.Context(), []ident.BoxID{berts}, h); !errors.Is(err, errProtocol) {
+				if _, err := b.syncers[annaBox].Get(t.Context(), []ident.BoxID{bertBox}, h); !errors.Is(err, errProtocolViolation) {
 					t.Errorf("got %v", err)
 				}
 			})
@@ -385,40 +385,40 @@ func TestGetRefusesAnswersOfWrongSize(t *testing.T) {
 }
 
 // Two fetches of the same chunks, as before and after their name has come, share the work.
-func TestNoChunkComesTwice(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(30, 100_000)
-		b.fill(bs, berts, carls)
-		b.SetUpload(berts, 1<<20)
-		b.SetUpload(carls, 1<<20)
+func TestFetch_DeduplicatesConcurrentFetches(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(30, 100_000)
+		b.addChunks(bs, bertBox, carlBox)
+		b.SetUploadRate(bertBox, 1<<20)
+		b.SetUploadRate(carlBox, 1<<20)
 		var wg sync.WaitGroup
-		for _, from := range [][]ident.BoxID{{berts}, {berts, carls}} {
+		for _, from := range [][]ident.BoxID{{bertBox}, {bertBox, carlBox}} {
 			wg.Go(func() {
-				var c tally
-				if err := b.x[annas].Fetch(t.Context(), from, hs, c.done); err != nil {
+				var c fetchRecorder
+				if err := b.syncers[annaBox].Fetch(t.Context(), from, hs, c.record); err != nil {
 					t.Error(err)
 				}
-				c.each(t, hs)
+				c.assertEachOnce(t, hs)
 			})
 		}
 		wg.Wait()
-		one, _ := b.stores[berts].counts()
-		two, _ := b.stores[carls].counts()
+		one, _ := b.stores[bertBox].getAndPutCounts()
+		two, _ := b.stores[carlBox].getAndPutCounts()
 		if one+two != len(hs) || two < 10 {
 			t.Errorf("the holders sent %d and %d chunks of %d", one, two, len(hs))
 		}
 	})
 }
 
-func TestHoldersShareByWhatTheyDeliver(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts, carls}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(100, 50_000)
-		b.fill(bs, berts, carls)
-		b.SetLinks(transport.Link{Latency: 100 * time.Millisecond})
-		b.SetUpload(berts, 200_000)
-		b.SetUpload(carls, 800_000)
+func TestFetch_SplitsWorkByHolderThroughput(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox, carlBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(100, 50_000)
+		b.addChunks(bs, bertBox, carlBox)
+		b.SetDefaultLink(transport.LinkConfig{Latency: 100 * time.Millisecond})
+		b.SetUploadRate(bertBox, 200_000)
+		b.SetUploadRate(carlBox, 800_000)
 		begin := time.Now()
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts, carls}, hs, nil); err != nil {
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox, carlBox}, hs, nil); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(begin); took > 6*time.Second {
@@ -427,27 +427,27 @@ func TestHoldersShareByWhatTheyDeliver(t *testing.T) {
 	})
 }
 
-// without is the network of a box that does not offer a service.
-type without struct {
+// networkWithoutService is the network of a box that does not offer a service.
+type networkWithoutService struct {
 	transport.Network
 	service string
 }
 
-func (n without) Handle(service string, fn func(context.Context, ident.BoxID, transport.Stream)) {
+func (n networkWithoutService) Handle(service string, fn func(context.Context, ident.BoxID, transport.Stream)) {
 	if service != n.service {
 		n.Network.Handle(service, fn)
 	}
 }
 
-func TestFetchFromAnOlderRelease(t *testing.T) {
-	run(t, []ident.BoxID{annas}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(10, 1000)
-		if _, err := New(Config{Net: without{b.Join(berts), fetchService}, Chunks: newMemory(bs...)}); err != nil {
+func TestFetch_FallsBackForOlderRelease(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(10, 1000)
+		if _, err := New(Config{Net: networkWithoutService{b.Join(bertBox), fetchService}, Chunks: newMemStore(bs...)}); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.x[annas].Fetch(t.Context(), []ident.BoxID{berts}, hs, nil); err != nil {
+		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox}, hs, nil); err != nil {
 			t.Fatal(err)
 		}
-		b.stores[annas].hasAll(t, hs)
+		b.stores[annaBox].assertHasAll(t, hs)
 	})
 }

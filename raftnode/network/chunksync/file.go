@@ -13,27 +13,27 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// Offer serves the file at path under a name of 1 to 255 bytes to every box of the circle that
+// OfferFile serves the file at path under a name of 1 to 255 bytes to every box of the circle that
 // knows the name, until Withdraw. The file must not change meanwhile.
-func (x *Exchange) Offer(name, path string) {
+func (x *Syncer) OfferFile(name, path string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.files[name] = path
+	x.offeredFiles[name] = path
 }
 
-// Withdraw ends an offer. Who has begun to fetch the file may finish, as long as the file is there.
-func (x *Exchange) Withdraw(name string) {
+// WithdrawFile ends an offer. Who has begun to fetch the file may finish, as long as the file is there.
+func (x *Syncer) WithdrawFile(name string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	delete(x.files, name)
+	delete(x.offeredFiles, name)
 }
 
 // FetchFile brings a file of size bytes and the given SHA-256 from another box to
 // dst. A dst that is partly there is continued; one that turns out wrong at the end is fetched anew,
 // once. On nil dst is verified and on disk (its name is not: the caller syncs the
-// directory). After ErrContent dst is gone; after other errors it stays, to be continued.
-func (x *Exchange) FetchFile(ctx context.Context, from ident.BoxID, name, dst string, size int64, hash [32]byte) error {
-	if err := (fileQuestion{Name: name, From: size}).validate(); err != nil {
+// directory). After ErrContentMismatch dst is gone; after other errors it stays, to be continued.
+func (x *Syncer) FetchFile(ctx context.Context, from ident.BoxID, name, dst string, size int64, hash [32]byte) error {
+	if err := (fileRequest{Name: name, Offset: size}).validate(); err != nil {
 		return err
 	}
 	if err := x.fetchFile(ctx, from, name, dst, size, hash); err != nil {
@@ -42,29 +42,29 @@ func (x *Exchange) FetchFile(ctx context.Context, from ident.BoxID, name, dst st
 	return nil
 }
 
-func (x *Exchange) fetchFile(ctx context.Context, from ident.BoxID, name, dst string, size int64, hash [32]byte) error {
+func (x *Syncer) fetchFile(ctx context.Context, from ident.BoxID, name, dst string, size int64, hash [32]byte) error {
 	f, err := os.OpenFile(dst, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	begun, err := partOf(f, size)
+	offset, err := resumeOffset(f, size)
 	if err != nil {
 		return err
 	}
-	for fresh := begun == 0; ; fresh = true {
-		err := x.patiently(ctx, func() (bool, error) {
-			n, err := x.fetchRest(ctx, from, name, f, size)
+	for fromStart := offset == 0; ; fromStart = true {
+		err := x.retryWithBackoff(ctx, func() (bool, error) {
+			n, err := x.fetchRemainder(ctx, from, name, f, size)
 			return n > 0, err
 		})
 		if err != nil {
 			return err
 		}
-		err = verify(f, size, hash)
-		if err == nil || !errors.Is(err, ErrContent) {
+		err = syncAndVerifyFile(f, size, hash)
+		if err == nil || !errors.Is(err, ErrContentMismatch) {
 			return err
 		}
-		if fresh {
+		if fromStart {
 			return errors.Join(err, os.Remove(dst))
 		}
 		// What was there may have been of another file, or not have survived a crash.
@@ -74,8 +74,8 @@ func (x *Exchange) fetchFile(ctx context.Context, from ident.BoxID, name, dst st
 	}
 }
 
-// partOf returns how much of the file is there; one that is too long is emptied.
-func partOf(f *os.File, size int64) (int64, error) {
+// resumeOffset returns how much of the file is there; one that is too long is emptied.
+func resumeOffset(f *os.File, size int64) (int64, error) {
 	info, err := f.Stat()
 	if err != nil {
 		return 0, err
@@ -89,11 +89,11 @@ func partOf(f *os.File, size int64) (int64, error) {
 	return info.Size(), nil
 }
 
-// fetchRest appends what is missing over one stream and returns how much came.
-func (x *Exchange) fetchRest(ctx context.Context, from ident.BoxID, name string, f *os.File, size int64) (n int64, err error) {
-	begin, err := partOf(f, size)
+// fetchRemainder appends what is missing over one stream and returns how much came.
+func (x *Syncer) fetchRemainder(ctx context.Context, from ident.BoxID, name string, f *os.File, size int64) (n int64, err error) {
+	begin, err := resumeOffset(f, size)
 	if err != nil {
-		return 0, final{err}
+		return 0, permanentError{err}
 	}
 	if begin == size {
 		return 0, nil
@@ -103,37 +103,37 @@ func (x *Exchange) fetchRest(ctx context.Context, from ident.BoxID, name string,
 		return 0, err
 	}
 	defer func() { s.close(err) }()
-	if err := s.write(fileQuestion{Name: name, From: begin}); err != nil {
+	if err := s.writeMessage(fileRequest{Name: name, Offset: begin}); err != nil {
 		return 0, err
 	}
-	var a answer
-	if err := s.read(&a); err != nil {
-		return 0, noEOF(err)
+	var a response
+	if err := s.readMessage(&a); err != nil {
+		return 0, eofAsUnexpected(err)
 	}
-	switch err := a.Code.err(); {
+	switch err := a.Code.toError(); {
 	case errors.Is(err, chunk.ErrMissing):
-		return 0, final{ErrNotOffered}
+		return 0, permanentError{ErrFileNotOffered}
 	case err != nil:
 		return 0, err
 	case a.Size != size-begin:
-		return 0, final{fmt.Errorf("%w: %d bytes from %d on, of %d", ErrContent, a.Size, begin, size)}
+		return 0, permanentError{fmt.Errorf("%w: %d bytes from %d on, of %d", ErrContentMismatch, a.Size, begin, size)}
 	}
-	buf := make([]byte, piece)
+	buf := make([]byte, progressBlockSize)
 	for at := begin; at < size; {
 		part := buf[:min(int64(len(buf)), size-at)]
 		if err := s.readBytes(part, nil); err != nil {
 			return at - begin, err
 		}
 		if _, err := f.WriteAt(part, at); err != nil {
-			return at - begin, final{err}
+			return at - begin, permanentError{err}
 		}
 		at += int64(len(part))
 	}
 	return size - begin, nil
 }
 
-// verify syncs the file and compares the whole of it with its hash.
-func verify(f *os.File, size int64, hash [32]byte) error {
+// syncAndVerifyFile syncs the file and compares the whole of it with its hash.
+func syncAndVerifyFile(f *os.File, size int64, hash [32]byte) error {
 	if err := f.Sync(); err != nil {
 		return err
 	}
@@ -143,36 +143,36 @@ func verify(f *os.File, size int64, hash [32]byte) error {
 		return err
 	}
 	if n != size || [32]byte(sum.Sum(nil)) != hash {
-		return ErrContent
+		return ErrContentMismatch
 	}
 	return nil
 }
 
 // serveFile answers one question and sends the rest of the file.
-func (x *Exchange) serveFile(_ context.Context, _ ident.BoxID, s *flow) error {
-	var q fileQuestion
-	if err := s.read(&q); err != nil {
-		return clean(err)
+func (x *Syncer) serveFile(_ context.Context, _ ident.BoxID, s *watchedStream) error {
+	var q fileRequest
+	if err := s.readMessage(&q); err != nil {
+		return ignoreEOF(err)
 	}
-	f, size, err := x.openOffered(q.Name)
+	f, size, err := x.openOfferedFile(q.Name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return s.write(answer{Code: codeMissing})
+		return s.writeMessage(response{Code: codeMissing})
 	}
 	if err != nil {
 		x.cfg.Logger.Warn("open an offered file", "name", q.Name, "err", err)
-		return s.write(answer{Code: codeFailed})
+		return s.writeMessage(response{Code: codeFailed})
 	}
 	defer f.Close()
-	if err := s.write(answer{Code: codeDone, Size: max(0, size-q.From)}); err != nil {
+	if err := s.writeMessage(response{Code: codeOK, Size: max(0, size-q.Offset)}); err != nil {
 		return err
 	}
-	return s.writeFrom(io.NewSectionReader(f, q.From, max(0, size-q.From)))
+	return s.writeFrom(io.NewSectionReader(f, q.Offset, max(0, size-q.Offset)))
 }
 
-// openOffered opens an offered file; fs.ErrNotExist when it is not offered.
-func (x *Exchange) openOffered(name string) (*os.File, int64, error) {
+// openOfferedFile opens an offered file; fs.ErrNotExist when it is not offered.
+func (x *Syncer) openOfferedFile(name string) (*os.File, int64, error) {
 	x.mu.Lock()
-	path, ok := x.files[name]
+	path, ok := x.offeredFiles[name]
 	x.mu.Unlock()
 	if !ok {
 		return nil, 0, fs.ErrNotExist

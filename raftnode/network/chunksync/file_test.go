@@ -18,96 +18,96 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// nest is a file that bert offers.
-type nest struct {
-	*bench
+// fileFixture is a file that bert offers.
+type fileFixture struct {
+	*testEnv
 	data     []byte
 	src, dst string
 }
 
-func fileTest(t *testing.T, size int, fn func(t *testing.T, n *nest)) {
+func withOfferedFile(t *testing.T, size int, fn func(t *testing.T, n *fileFixture)) {
 	t.Helper()
 	dir := t.TempDir()
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		n := &nest{bench: b, src: filepath.Join(dir, "src"), dst: filepath.Join(dir, "dst")}
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		n := &fileFixture{testEnv: b, src: filepath.Join(dir, "src"), dst: filepath.Join(dir, "dst")}
 		n.data = bytes.Repeat([]byte("redhen"), size/6+1)[:size]
-		n.write(n.src, n.data)
-		b.x[berts].Offer("nest", n.src)
+		n.writeFile(n.src, n.data)
+		b.syncers[bertBox].OfferFile("nest", n.src)
 		fn(t, n)
 	})
 }
 
-func (n *nest) write(path string, b []byte) {
+func (n *fileFixture) writeFile(path string, b []byte) {
 	n.t.Helper()
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		n.t.Fatal(err)
 	}
 }
 
-func (n *nest) fetch() error {
-	return n.x[annas].FetchFile(n.t.Context(), berts, "nest", n.dst, int64(len(n.data)), sha256.Sum256(n.data))
+func (n *fileFixture) fetchFile() error {
+	return n.syncers[annaBox].FetchFile(n.t.Context(), bertBox, "nest", n.dst, int64(len(n.data)), sha256.Sum256(n.data))
 }
 
-// arrived fails the test unless dst is the file.
-func (n *nest) arrived(t *testing.T) {
+// assertDownloaded fails the test unless dst is the file.
+func (n *fileFixture) assertDownloaded(t *testing.T) {
 	t.Helper()
 	if got, err := os.ReadFile(n.dst); err != nil || !bytes.Equal(got, n.data) {
 		t.Errorf("dst has %d of %d bytes, or other ones (%v)", len(got), len(n.data), err)
 	}
 }
 
-func (n *nest) sent() int64 { return n.Traffic(berts, annas).StreamBytes }
+func (n *fileFixture) bytesSent() int64 { return n.Traffic(bertBox, annaBox).StreamBytes }
 
 func TestFetchFile(t *testing.T) {
-	for _, size := range []int{0, 1, piece, 3*piece + 5, 5 << 20} {
-		fileTest(t, size, func(t *testing.T, n *nest) {
-			if err := n.fetch(); err != nil {
+	for _, size := range []int{0, 1, progressBlockSize, 3*progressBlockSize + 5, 5 << 20} {
+		withOfferedFile(t, size, func(t *testing.T, n *fileFixture) {
+			if err := n.fetchFile(); err != nil {
 				t.Fatal(err)
 			}
-			n.arrived(t)
-			before := n.sent()
-			if err := n.fetch(); err != nil || n.sent() != before {
-				t.Errorf("a complete file was fetched again: %d bytes, %v", n.sent()-before, err)
+			n.assertDownloaded(t)
+			before := n.bytesSent()
+			if err := n.fetchFile(); err != nil || n.bytesSent() != before {
+				t.Errorf("a complete file was fetched again: %d bytes, %v", n.bytesSent()-before, err)
 			}
 		})
 	}
 }
 
-func TestFetchFileResumesAfterABreak(t *testing.T) {
-	fileTest(t, 5<<20, func(t *testing.T, n *nest) {
-		n.SetUpload(berts, 1<<20)
+func TestFetchFile_ResumesAfterOutage(t *testing.T) {
+	withOfferedFile(t, 5<<20, func(t *testing.T, n *fileFixture) {
+		n.SetUploadRate(bertBox, 1<<20)
 		for i := range time.Duration(3) {
-			time.AfterFunc((2*i+1)*time.Second, func() { n.Cut(annas, berts) })
+			time.AfterFunc((2*i+1)*time.Second, func() { n.CutLink(annaBox, bertBox) })
 			time.AfterFunc((2*i+2)*time.Second, n.Heal)
 		}
-		if err := n.fetch(); err != nil {
+		if err := n.fetchFile(); err != nil {
 			t.Fatal(err)
 		}
-		n.arrived(t)
-		if n.sent() > 9<<20 { // what was in the windows at each of three cuts is sent again
-			t.Errorf("%d bytes were sent for %d", n.sent(), len(n.data))
+		n.assertDownloaded(t)
+		if n.bytesSent() > 9<<20 { // what was in the windows at each of three cuts is sent again
+			t.Errorf("%d bytes were sent for %d", n.bytesSent(), len(n.data))
 		}
 	})
 }
 
-func TestFetchFileContinuesAPart(t *testing.T) {
-	fileTest(t, 1<<20, func(t *testing.T, n *nest) {
-		n.write(n.dst, n.data[:1_000_000])
-		if err := n.fetch(); err != nil {
+func TestFetchFile_ResumesPartialFile(t *testing.T) {
+	withOfferedFile(t, 1<<20, func(t *testing.T, n *fileFixture) {
+		n.writeFile(n.dst, n.data[:1_000_000])
+		if err := n.fetchFile(); err != nil {
 			t.Fatal(err)
 		}
-		n.arrived(t)
-		if n.sent() > 50_000 {
-			t.Errorf("%d bytes were sent for the last 48,576", n.sent())
+		n.assertDownloaded(t)
+		if n.bytesSent() > 50_000 {
+			t.Errorf("%d bytes were sent for the last 48,576", n.bytesSent())
 		}
 	})
 }
 
-func TestFetchFileKeepsItsPartAfterAnError(t *testing.T) {
-	fileTest(t, 4<<20, func(t *testing.T, n *nest) {
-		n.SetUpload(berts, 1<<20)
-		time.AfterFunc(2*time.Second, func() { n.Cut(annas, berts) })
-		if err := n.fetch(); !errors.Is(err, transport.ErrUnreachable) {
+func TestFetchFile_KeepsPartialFileAfterError(t *testing.T) {
+	withOfferedFile(t, 4<<20, func(t *testing.T, n *fileFixture) {
+		n.SetUploadRate(bertBox, 1<<20)
+		time.AfterFunc(2*time.Second, func() { n.CutLink(annaBox, bertBox) })
+		if err := n.fetchFile(); !errors.Is(err, transport.ErrUnreachable) {
 			t.Errorf("got %v, want ErrUnreachable", err)
 		}
 		info, err := os.Stat(n.dst)
@@ -115,77 +115,77 @@ func TestFetchFileKeepsItsPartAfterAnError(t *testing.T) {
 			t.Fatalf("after 2 s at 1 MiB/s: %v, %v", info.Size(), err)
 		}
 		n.Heal()
-		if err := n.fetch(); err != nil {
+		if err := n.fetchFile(); err != nil {
 			t.Fatal(err)
 		}
-		n.arrived(t)
+		n.assertDownloaded(t)
 	})
 }
 
 // A part may be of an older file, or a crash may have spoilt it.
-func TestFetchFileBeginsAnewWhenThePartIsBad(t *testing.T) {
+func TestFetchFile_RestartsIfPartialFileIsCorrupt(t *testing.T) {
 	for name, part := range map[string][]byte{
 		"other bytes": make([]byte, 500_000),
 		"whole":       make([]byte, 1<<20),
 		"too long":    make([]byte, 2<<20),
 	} {
 		t.Run(name, func(t *testing.T) {
-			fileTest(t, 1<<20, func(t *testing.T, n *nest) {
-				n.write(n.dst, part)
-				if err := n.fetch(); err != nil {
+			withOfferedFile(t, 1<<20, func(t *testing.T, n *fileFixture) {
+				n.writeFile(n.dst, part)
+				if err := n.fetchFile(); err != nil {
 					t.Fatal(err)
 				}
-				n.arrived(t)
+				n.assertDownloaded(t)
 			})
 		})
 	}
 }
 
-func TestFetchFileRefusesAnotherFile(t *testing.T) {
-	fileTest(t, 1<<20, func(t *testing.T, n *nest) {
+func TestFetchFile_RejectsWrongContent(t *testing.T) {
+	withOfferedFile(t, 1<<20, func(t *testing.T, n *fileFixture) {
 		other := bytes.Clone(n.data)
 		other[77] ^= 1
 		for name, b := range map[string][]byte{"same size": other, "longer": append(other, 1), "shorter": other[1:]} {
-			n.write(n.src, b)
-			if err := n.fetch(); !errors.Is(err, ErrContent) {
+			n.writeFile(n.src, b)
+			if err := n.fetchFile(); !errors.Is(err, ErrContentMismatch) {
 				t.Errorf("%s: got %v, want ErrContent", name, err)
 			}
 		}
-		n.write(n.src, other)
+		n.writeFile(n.src, other)
 		os.Remove(n.dst)
-		n.fetch()
+		n.fetchFile()
 		if _, err := os.Stat(n.dst); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("wrong bytes were left under the name: %v", err)
 		}
 	})
 }
 
-func TestFetchFileThatIsNotOffered(t *testing.T) {
-	fileTest(t, 1<<20, func(t *testing.T, n *nest) {
-		n.x[berts].Withdraw("nest")
+func TestFetchFile_FailsIfNotOffered(t *testing.T) {
+	withOfferedFile(t, 1<<20, func(t *testing.T, n *fileFixture) {
+		n.syncers[bertBox].WithdrawFile("nest")
 		begin := time.Now()
-		if err := n.fetch(); !errors.Is(err, ErrNotOffered) || time.Since(begin) > time.Second {
+		if err := n.fetchFile(); !errors.Is(err, ErrFileNotOffered) || time.Since(begin) > time.Second {
 			t.Errorf("withdrawn: got %v after %v", err, time.Since(begin))
 		}
-		n.x[berts].Offer("nest", n.src)
+		n.syncers[bertBox].OfferFile("nest", n.src)
 		os.Remove(n.src)
-		if err := n.fetch(); !errors.Is(err, ErrNotOffered) {
+		if err := n.fetchFile(); !errors.Is(err, ErrFileNotOffered) {
 			t.Errorf("removed: got %v", err)
 		}
-		if err := n.x[annas].FetchFile(t.Context(), berts, "", n.dst, 1, [32]byte{}); err == nil {
+		if err := n.syncers[annaBox].FetchFile(t.Context(), bertBox, "", n.dst, 1, [32]byte{}); err == nil {
 			t.Error("no name: accepted")
 		}
-		if err := n.x[annas].FetchFile(t.Context(), berts, "nest", n.dst, -1, [32]byte{}); err == nil {
+		if err := n.syncers[annaBox].FetchFile(t.Context(), bertBox, "nest", n.dst, -1, [32]byte{}); err == nil {
 			t.Error("negative size: accepted")
 		}
-		if err := n.x[annas].FetchFile(t.Context(), berts, "nest", filepath.Dir(n.dst), 1, [32]byte{}); err == nil {
+		if err := n.syncers[annaBox].FetchFile(t.Context(), bertBox, "nest", filepath.Dir(n.dst), 1, [32]byte{}); err == nil {
 			t.Error("dst is a directory: accepted")
 		}
 	})
 }
 
-// realStore is a chunk store on disk.
-func realStore(t *testing.T) *chunk.Store {
+// newDiskStore is a chunk store on disk.
+func newDiskStore(t *testing.T) *chunk.Store {
 	t.Helper()
 	s, err := chunk.Open(chunk.Config{Dir: t.TempDir()})
 	if err != nil {
@@ -196,19 +196,19 @@ func realStore(t *testing.T) *chunk.Store {
 }
 
 // From one disk to the others, in real time.
-func testRealStores(t *testing.T, boxes []ident.BoxID, nets []transport.Network) {
+func testDiskStoreTransfer(t *testing.T, boxes []ident.BoxID, nets []transport.Network) {
 	t.Helper()
 	var stores []*chunk.Store
-	var xs []*Exchange
+	var syncers []*Syncer
 	for i := range boxes {
-		stores = append(stores, realStore(t))
+		stores = append(stores, newDiskStore(t))
 		x, err := New(Config{Net: nets[i], Chunks: stores[i]})
 		if err != nil {
 			t.Fatal(err)
 		}
-		xs = append(xs, x)
+		syncers = append(syncers, x)
 	}
-	bs, hs := someChunks(12, chunk.Size)
+	bs, hs := makeChunks(12, chunk.MaxSize)
 	for _, b := range bs {
 		if _, err := stores[0].Put(b); err != nil {
 			t.Fatal(err)
@@ -216,10 +216,10 @@ func testRealStores(t *testing.T, boxes []ident.BoxID, nets []transport.Network)
 	}
 	last := len(boxes) - 1
 	begin := time.Now()
-	if err := xs[0].Push(t.Context(), boxes[1], hs[:6]); err != nil {
+	if err := syncers[0].Push(t.Context(), boxes[1], hs[:6]); err != nil {
 		t.Fatal(err)
 	}
-	if err := xs[last].Fetch(t.Context(), boxes[:last], hs, nil); err != nil {
+	if err := syncers[last].Fetch(t.Context(), boxes[:last], hs, nil); err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("18 MiB to disk in %v", time.Since(begin))
@@ -231,23 +231,23 @@ func testRealStores(t *testing.T, boxes []ident.BoxID, nets []transport.Network)
 			t.Error(err)
 		}
 	}
-	if !stores[1].Leased(hs[0]) {
+	if !stores[1].IsLeased(hs[0]) {
 		t.Error("a pushed chunk is not leased")
 	}
 }
 
-func TestWithRealStores(t *testing.T) {
-	m := transport.NewMesh(1)
+func TestSyncer_WithDiskStores(t *testing.T) {
+	m := transport.NewMemNetwork(1)
 	defer m.Close()
-	boxes := []ident.BoxID{annas, berts, carls}
+	boxes := []ident.BoxID{annaBox, bertBox, carlBox}
 	var nets []transport.Network
 	for _, box := range boxes {
 		nets = append(nets, m.Join(box))
 	}
-	testRealStores(t, boxes, nets)
+	testDiskStoreTransfer(t, boxes, nets)
 }
 
-func TestOverRealHosts(t *testing.T) {
+func TestSyncer_OverLibp2pHosts(t *testing.T) {
 	var boxes []ident.BoxID
 	var nets []transport.Network
 	var members []p2p.Member
@@ -274,7 +274,7 @@ func TestOverRealHosts(t *testing.T) {
 	}
 	for _, h := range hosts {
 		for _, other := range hosts {
-			h.Learn(other.Self(), other.Addrs()...)
+			h.AddAddrHints(other.Self(), other.Addrs()...)
 		}
 		if err := h.SetMembers(members); err != nil {
 			t.Fatal(err)
@@ -283,10 +283,10 @@ func TestOverRealHosts(t *testing.T) {
 	for linked := false; !linked; {
 		for _, h := range hosts {
 			changed := h.Changed()
-			if linked = slices.ContainsFunc(h.Links(), func(l p2p.Link) bool { return l.State == p2p.Direct }); !linked {
+			if linked = slices.ContainsFunc(h.Links(), func(l p2p.Link) bool { return l.State == p2p.LinkDirect }); !linked {
 				<-changed
 			}
 		}
 	}
-	testRealStores(t, boxes, nets)
+	testDiskStoreTransfer(t, boxes, nets)
 }

@@ -11,17 +11,17 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// hedge is how long Get waits for one holder before it asks a further one too.
-const hedge = 1500 * time.Millisecond
+// hedgeDelay is how long Get waits for one holder before it asks a further one too.
+const hedgeDelay = 1500 * time.Millisecond
 
 // Get returns one chunk, verified, from the first of the holders that has it, and
 // does not store it. A holder that is slow has the next one asked beside it. chunk.ErrMissing
 // when all of them were reached and none has it.
-func (x *Exchange) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b []byte, err error) {
-	err = x.patiently(ctx, func() (bool, error) {
+func (x *Syncer) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b []byte, err error) {
+	err = x.retryWithBackoff(ctx, func() (bool, error) {
 		b, err = x.TryGet(ctx, from, h)
 		if errors.Is(err, chunk.ErrMissing) {
-			err = final{err}
+			err = permanentError{err}
 		}
 		return false, err
 	})
@@ -32,7 +32,7 @@ func (x *Exchange) Get(ctx context.Context, from []ident.BoxID, h chunk.Hash) (b
 }
 
 // TryGet is Get that asks every holder once.
-func (x *Exchange) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash) ([]byte, error) {
+func (x *Syncer) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends those that are still asked
 	type result struct {
@@ -47,11 +47,11 @@ func (x *Exchange) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash)
 			box := from[asked]
 			asked++
 			go func() { // ends with its stream, and that with ctx
-				b, err := x.getOnce(ctx, box, h)
+				b, err := x.getFromHolder(ctx, box, h)
 				results <- result{b, err}
 			}()
 		}
-		timer := time.NewTimer(hedge)
+		timer := time.NewTimer(hedgeDelay)
 		select {
 		case r := <-results:
 			timer.Stop()
@@ -66,11 +66,11 @@ func (x *Exchange) TryGet(ctx context.Context, from []ident.BoxID, h chunk.Hash)
 			return nil, ctx.Err()
 		}
 	}
-	return nil, unlessMissing(errs)
+	return nil, combineHolderErrors(errs)
 }
 
-// unlessMissing returns chunk.ErrMissing when every holder said so, else what kept us from knowing.
-func unlessMissing(errs []error) error {
+// combineHolderErrors returns chunk.ErrMissing when every holder said so, else what kept us from knowing.
+func combineHolderErrors(errs []error) error {
 	var others []error
 	for _, err := range errs {
 		if !errors.Is(err, chunk.ErrMissing) {
@@ -83,36 +83,36 @@ func unlessMissing(errs []error) error {
 	return errors.Join(others...)
 }
 
-// getOnce asks one holder, once.
-func (x *Exchange) getOnce(ctx context.Context, box ident.BoxID, h chunk.Hash) (b []byte, err error) {
+// getFromHolder asks one holder, once.
+func (x *Syncer) getFromHolder(ctx context.Context, box ident.BoxID, h chunk.Hash) (b []byte, err error) {
 	f, err := x.dial(ctx, box, getService)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { f.close(err) }()
-	if err := f.request(h); err != nil {
+	if err := f.requestChunk(h); err != nil {
 		return nil, err
 	}
-	return x.response(f, box, h)
+	return x.readChunkResponse(f, box, h)
 }
 
-// request asks for a chunk; the response comes in the order of the requests.
-func (f *flow) request(h chunk.Hash) error {
-	return f.write(question{Hashes: []chunk.Hash{h}})
+// requestChunk asks for a chunk; the response comes in the order of the requests.
+func (f *watchedStream) requestChunk(h chunk.Hash) error {
+	return f.writeMessage(chunkRequest{Hashes: []chunk.Hash{h}})
 }
 
-// response reads the answer to a request for h. After chunk.ErrMissing the stream goes on;
-// after ErrContent the box is not to be believed.
-func (x *Exchange) response(f *flow, box ident.BoxID, h chunk.Hash) ([]byte, error) {
-	var a answer
-	if err := f.read(&a); err != nil {
-		return nil, noEOF(err)
+// readChunkResponse reads the answer to a request for h. After chunk.ErrMissing the stream goes on;
+// after ErrContentMismatch the box is not to be believed.
+func (x *Syncer) readChunkResponse(f *watchedStream, box ident.BoxID, h chunk.Hash) ([]byte, error) {
+	var a response
+	if err := f.readMessage(&a); err != nil {
+		return nil, eofAsUnexpected(err)
 	}
-	if err := a.Code.err(); err != nil {
+	if err := a.Code.toError(); err != nil {
 		return nil, err
 	}
-	if a.Hash != h || a.Size == 0 || a.Size > chunk.Size {
-		return nil, final{fmt.Errorf("%w: answer of %d bytes for another chunk", errProtocol, a.Size)}
+	if a.Hash != h || a.Size == 0 || a.Size > chunk.MaxSize {
+		return nil, permanentError{fmt.Errorf("%w: answer of %d bytes for another chunk", errProtocolViolation, a.Size)}
 	}
 	b := make([]byte, a.Size)
 	if err := f.readBytes(b, nil); err != nil {
@@ -120,36 +120,36 @@ func (x *Exchange) response(f *flow, box ident.BoxID, h chunk.Hash) ([]byte, err
 	}
 	if chunk.Sum(b) != h {
 		x.cfg.Logger.Warn("a box sent a wrong chunk", "box", box.Short(), "chunk", h)
-		return nil, final{ErrContent}
+		return nil, permanentError{ErrContentMismatch}
 	}
 	return b, nil
 }
 
 // serveGet answers somebody who waits to read.
-func (x *Exchange) serveGet(_ context.Context, _ ident.BoxID, f *flow) error {
-	return x.serveChunks(f, transport.Awaited)
+func (x *Syncer) serveGet(_ context.Context, _ ident.BoxID, f *watchedStream) error {
+	return x.serveChunks(f, transport.PriorityInteractive)
 }
 
 // serveFetch answers a box that catches up.
-func (x *Exchange) serveFetch(_ context.Context, _ ident.BoxID, f *flow) error {
-	return x.serveChunks(f, transport.Behind)
+func (x *Syncer) serveFetch(_ context.Context, _ ident.BoxID, f *watchedStream) error {
+	return x.serveChunks(f, transport.PriorityBackground)
 }
 
 // serveChunks answers requests one after the other: one chunk is in memory at a time. Who asks
 // for a second one is catching up, by the only service that its release knows.
-func (x *Exchange) serveChunks(f *flow, first transport.Rank) error {
-	for rank := first; ; rank = transport.Behind {
-		transport.SetRank(f.s, rank)
-		var q question
-		if err := f.read(&q); err != nil {
-			return clean(err)
+func (x *Syncer) serveChunks(f *watchedStream, first transport.Priority) error {
+	for priority := first; ; priority = transport.PriorityBackground {
+		transport.SetPriority(f.stream, priority)
+		var q chunkRequest
+		if err := f.readMessage(&q); err != nil {
+			return ignoreEOF(err)
 		}
 		if len(q.Hashes) != 1 {
-			return fmt.Errorf("%w: request for %d chunks", errProtocol, len(q.Hashes))
+			return fmt.Errorf("%w: request for %d chunks", errProtocolViolation, len(q.Hashes))
 		}
 		h := q.Hashes[0]
 		b, err := x.cfg.Chunks.Get(h)
-		if err := f.write(answer{Code: codeOf(err), Hash: h, Size: int64(len(b))}, b...); err != nil {
+		if err := f.writeMessage(response{Code: codeForError(err), Hash: h, Size: int64(len(b))}, b...); err != nil {
 			return err
 		}
 	}

@@ -13,14 +13,14 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// Have asks which chunks another box has on disk, and has it keep them, also those yet to come,
+// QueryAndLease asks which chunks another box has on disk, and has it keep them, also those yet to come,
 // for 7 days.
-func (x *Exchange) Have(ctx context.Context, to ident.BoxID, hs []chunk.Hash) ([]bool, error) {
+func (x *Syncer) QueryAndLease(ctx context.Context, to ident.BoxID, hs []chunk.Hash) ([]bool, error) {
 	var have []bool
-	err := x.patiently(ctx, func() (bool, error) {
+	err := x.retryWithBackoff(ctx, func() (bool, error) {
 		n := len(have)
-		for part := range slices.Chunk(hs[n:], batch) {
-			got, err := x.ask(ctx, to, part)
+		for part := range slices.Chunk(hs[n:], maxHashesPerRequest) {
+			got, err := x.sendHaveRequest(ctx, to, part)
 			if err != nil {
 				return len(have) > n, err
 			}
@@ -34,57 +34,57 @@ func (x *Exchange) Have(ctx context.Context, to ident.BoxID, hs []chunk.Hash) ([
 	return have, nil
 }
 
-// ask asks once about at most batch chunks.
-func (x *Exchange) ask(ctx context.Context, to ident.BoxID, hs []chunk.Hash) (have []bool, err error) {
+// sendHaveRequest asks once about at most batch chunks.
+func (x *Syncer) sendHaveRequest(ctx context.Context, to ident.BoxID, hs []chunk.Hash) (have []bool, err error) {
 	f, err := x.dial(ctx, to, haveService)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { f.close(err) }()
-	if err := f.write(question{Hashes: hs, Lease: leaseTime.Milliseconds()}); err != nil {
+	if err := f.writeMessage(chunkRequest{Hashes: hs, LeaseMillis: leaseDuration.Milliseconds()}); err != nil {
 		return nil, err
 	}
-	return f.readHave(len(hs))
+	return f.readHaveResponse(len(hs))
 }
 
-// readHave reads the answer to a question about n chunks.
-func (f *flow) readHave(n int) ([]bool, error) {
-	var a answer
-	if err := f.read(&a); err != nil {
-		return nil, noEOF(err)
+// readHaveResponse reads the answer to a question about n chunks.
+func (f *watchedStream) readHaveResponse(n int) ([]bool, error) {
+	var a response
+	if err := f.readMessage(&a); err != nil {
+		return nil, eofAsUnexpected(err)
 	}
-	if err := a.Code.err(); err != nil {
+	if err := a.Code.toError(); err != nil {
 		return nil, err
 	}
-	if len(a.Have) != n {
-		return nil, final{fmt.Errorf("%w: %d answers to %d hashes", errProtocol, len(a.Have), n)}
+	if len(a.Present) != n {
+		return nil, permanentError{fmt.Errorf("%w: %d answers to %d hashes", errProtocolViolation, len(a.Present), n)}
 	}
-	return a.Have, nil
+	return a.Present, nil
 }
 
-func (x *Exchange) serveHave(_ context.Context, from ident.BoxID, f *flow) error {
+func (x *Syncer) serveHave(_ context.Context, from ident.BoxID, f *watchedStream) error {
 	for {
-		if _, err := x.answerHave(from, f); err != nil {
-			return clean(err)
+		if _, err := x.answerHaveRequest(from, f); err != nil {
+			return ignoreEOF(err)
 		}
 	}
 }
 
-// answerHave answers one question, and reports whether its chunks are leased. The error is the stream's.
-func (x *Exchange) answerHave(from ident.BoxID, f *flow) (leased bool, _ error) {
-	var q question
-	if err := f.read(&q); err != nil {
+// answerHaveRequest answers one question, and reports whether its chunks are leased. The error is the stream's.
+func (x *Syncer) answerHaveRequest(from ident.BoxID, f *watchedStream) (leased bool, _ error) {
+	var q chunkRequest
+	if err := f.readMessage(&q); err != nil {
 		return false, err
 	}
-	have, err := x.cfg.Chunks.LeaseTo(chunk.Holder(string(from)), q.Hashes, q.until(x.cfg.Now()))
+	have, err := x.cfg.Chunks.LeaseToHolder(chunk.HolderSetOf(string(from)), q.Hashes, q.leaseExpiry(x.cfg.Now()))
 	if err != nil {
 		x.cfg.Logger.Warn("lease chunks for another box", "err", err)
 	}
-	return err == nil, f.write(answer{Code: codeOf(err), Have: have})
+	return err == nil, f.writeMessage(response{Code: codeForError(err), Present: have})
 }
 
-// clean makes the end of the other side's questions no error.
-func clean(err error) error {
+// ignoreEOF makes the end of the other side's questions no error.
+func ignoreEOF(err error) error {
 	if err == io.EOF {
 		return nil
 	}
@@ -93,66 +93,66 @@ func clean(err error) error {
 
 // Push brings chunks of this box to another. It returns nil only when the other
 // box has said of every one that it is on disk there; it keeps them for 7 days, or until this box lets go. What
-// arrived before an error need not be sent again by the next Push. ErrFull and
-// ErrRefused are the other box's; chunk.ErrMissing and chunk.ErrDamaged are of our own chunks.
-func (x *Exchange) Push(ctx context.Context, to ident.BoxID, hs []chunk.Hash) error {
+// arrived before an error need not be sent again by the next Push. ErrPeerDiskFull and
+// ErrPeerFailed are the other box's; chunk.ErrMissing and chunk.ErrDamaged are of our own chunks.
+func (x *Syncer) Push(ctx context.Context, to ident.BoxID, hs []chunk.Hash) error {
 	return x.PushFrom(ctx, to, hs, func(_ context.Context, h chunk.Hash) ([]byte, error) { return x.cfg.Chunks.Get(h) })
 }
 
-// Source gives the bytes of a chunk.
-type Source func(context.Context, chunk.Hash) ([]byte, error)
+// ChunkSource gives the bytes of a chunk.
+type ChunkSource func(context.Context, chunk.Hash) ([]byte, error)
 
 // PushFrom is Push of chunks that need not be on the disk here.
-func (x *Exchange) PushFrom(ctx context.Context, to ident.BoxID, hs []chunk.Hash, get Source) error {
+func (x *Syncer) PushFrom(ctx context.Context, to ident.BoxID, hs []chunk.Hash, get ChunkSource) error {
 	hs = slices.Clone(hs)
 	slices.SortFunc(hs, chunk.Hash.Compare)
-	for part := range slices.Chunk(slices.Compact(hs), batch) {
-		if err := x.pushPart(ctx, to, part, get); err != nil {
+	for part := range slices.Chunk(slices.Compact(hs), maxHashesPerRequest) {
+		if err := x.pushWithRetry(ctx, to, part, get); err != nil {
 			return fmt.Errorf("push to %s: %w", to.Short(), err)
 		}
 	}
 	return nil
 }
 
-// pushPart pushes at most batch chunks, resuming after a broken stream.
-func (x *Exchange) pushPart(ctx context.Context, to ident.BoxID, owed []chunk.Hash, get Source) error {
-	return x.patiently(ctx, func() (bool, error) {
-		before := len(owed)
-		have, err := x.ask(ctx, to, owed)
+// pushWithRetry pushes at most batch chunks, resuming after a broken stream.
+func (x *Syncer) pushWithRetry(ctx context.Context, to ident.BoxID, pending []chunk.Hash, get ChunkSource) error {
+	return x.retryWithBackoff(ctx, func() (bool, error) {
+		before := len(pending)
+		have, err := x.sendHaveRequest(ctx, to, pending)
 		if err != nil {
 			return false, err
 		}
 		var missing []chunk.Hash
-		for i, h := range owed {
+		for i, h := range pending {
 			if !have[i] {
 				missing = append(missing, h)
 			}
 		}
-		owed, err = x.put(ctx, to, missing, get)
-		return len(owed) < before, err
+		pending, err = x.putChunks(ctx, to, missing, get)
+		return len(pending) < before, err
 	})
 }
 
-// put sends chunks over one stream and returns those that were not confirmed.
-// Invariant: a chunk leaves the list only by the other side's codeDone for it.
-func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash, get Source) ([]chunk.Hash, error) {
-	if len(owed) == 0 {
+// putChunks sends chunks over one stream and returns those that were not confirmed.
+// Invariant: a chunk leaves the list only by the other side's codeOK for it.
+func (x *Syncer) putChunks(ctx context.Context, to ident.BoxID, pending []chunk.Hash, get ChunkSource) ([]chunk.Hash, error) {
+	if len(pending) == 0 {
 		return nil, nil
 	}
 	f, err := x.dial(ctx, to, putService)
 	if err != nil {
-		return owed, err
+		return pending, err
 	}
-	p := &putting{flow: f, space: x.spaceFor(ctx, to), room: make(chan struct{}, window), sent: make(map[chunk.Hash]bool), stored: storedOf(ctx)}
+	p := &putSession{watchedStream: f, space: x.spaceIDForPeer(ctx, to), inFlight: make(chan struct{}, maxChunksInFlight), confirmed: make(map[chunk.Hash]bool), onStored: storedCallbackFromContext(ctx)}
 	ended := make(chan error, 1)
 	stop := make(chan struct{})
 	go func() { // ends with the last answer or with the stream
 		defer close(stop)
-		ended <- p.listen(len(owed))
+		ended <- p.readAcks(len(pending))
 	}()
-	err = p.send(ctx, get, owed, stop)
-	if _, own := errors.AsType[final](err); own {
-		f.s.Reset()
+	err = p.sendChunks(ctx, get, pending, stop)
+	if _, localErr := errors.AsType[permanentError](err); localErr {
+		f.stream.Reset()
 		<-ended
 	} else {
 		// The other side's word counts: it may have said why the stream broke, or
@@ -160,156 +160,156 @@ func (x *Exchange) put(ctx context.Context, to ident.BoxID, owed []chunk.Hash, g
 		err = <-ended
 	}
 	f.close(err)
-	return p.unconfirmed(owed), err
+	return p.unconfirmedChunks(pending), err
 }
 
-// putting is one stream of chunk-put, seen from the sender.
-type putting struct {
-	*flow
-	space  ident.ShardID
-	room   chan struct{}    // one for each chunk sent and not answered
-	stored func(chunk.Hash) // see OnStored; may be nil
+// putSession is one stream of chunk-put, seen from the sender.
+type putSession struct {
+	*watchedStream
+	space    ident.ShardID
+	inFlight chan struct{}    // one for each chunk sent and not answered
+	onStored func(chunk.Hash) // see WithStoredCallback; may be nil
 
-	mu   sync.Mutex          // guards sent
-	sent map[chunk.Hash]bool // true when confirmed
+	mu        sync.Mutex          // guards sent
+	confirmed map[chunk.Hash]bool // true when confirmed
 }
 
-// send sends the chunks, never more than window ahead of the answers. Its error
+// sendChunks sends the chunks, never more than window ahead of the answers. Its error
 // is final when a chunk of our own is the trouble.
-func (p *putting) send(ctx context.Context, get Source, hs []chunk.Hash, stop <-chan struct{}) error {
+func (p *putSession) sendChunks(ctx context.Context, get ChunkSource, hs []chunk.Hash, stop <-chan struct{}) error {
 	for _, h := range hs {
 		select {
-		case p.room <- struct{}{}:
+		case p.inFlight <- struct{}{}:
 		case <-stop:
 			return nil
 		}
 		b, err := get(ctx, h)
 		if err != nil {
-			return final{err}
+			return permanentError{err}
 		}
 		p.mu.Lock()
-		p.sent[h] = false
+		p.confirmed[h] = false
 		p.mu.Unlock()
-		if err := p.write(announcement{Hash: h, Size: int64(len(b)), Space: p.space}, b...); err != nil {
+		if err := p.writeMessage(chunkHeader{Hash: h, Size: int64(len(b)), Space: p.space}, b...); err != nil {
 			return err
 		}
 	}
-	return p.cause(p.s.CloseWrite())
+	return p.translateError(p.stream.CloseWrite())
 }
 
-// listen takes n answers.
-func (p *putting) listen(n int) error {
+// readAcks takes n answers.
+func (p *putSession) readAcks(n int) error {
 	for n > 0 {
-		var a answer
-		if err := p.read(&a); err != nil {
-			return noEOF(err)
+		var a response
+		if err := p.readMessage(&a); err != nil {
+			return eofAsUnexpected(err)
 		}
-		if a.Code == codeWaiting {
+		if a.Code == codeKeepalive {
 			continue
 		}
-		if err := a.Code.err(); err != nil {
+		if err := a.Code.toError(); err != nil {
 			return err
 		}
-		if err := p.confirm(a.Hash); err != nil {
+		if err := p.markConfirmed(a.Hash); err != nil {
 			return err
 		}
-		if p.stored != nil {
-			p.stored(a.Hash)
+		if p.onStored != nil {
+			p.onStored(a.Hash)
 		}
-		<-p.room
+		<-p.inFlight
 		n--
 	}
 	return nil
 }
 
-func (p *putting) confirm(h chunk.Hash) error {
+func (p *putSession) markConfirmed(h chunk.Hash) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if confirmed, sent := p.sent[h]; !sent || confirmed {
-		return final{fmt.Errorf("%w: confirmed what was not sent", errProtocol)}
+	if confirmed, sent := p.confirmed[h]; !sent || confirmed {
+		return permanentError{fmt.Errorf("%w: confirmed what was not sent", errProtocolViolation)}
 	}
-	p.sent[h] = true
+	p.confirmed[h] = true
 	return nil
 }
 
-func (p *putting) unconfirmed(hs []chunk.Hash) []chunk.Hash {
+func (p *putSession) unconfirmedChunks(hs []chunk.Hash) []chunk.Hash {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(hs), func(h chunk.Hash) bool { return p.sent[h] })
+	return slices.DeleteFunc(slices.Clone(hs), func(h chunk.Hash) bool { return p.confirmed[h] })
 }
 
 // servePut stores what another box sends. While one chunk is written to disk the
 // next ones arrive, up to window.
-func (x *Exchange) servePut(ctx context.Context, from ident.BoxID, f *flow) error {
+func (x *Syncer) servePut(ctx context.Context, from ident.BoxID, f *watchedStream) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	room := make(chan struct{}, window)
-	said := time.Now()
-	waiting := func() {
-		if time.Since(said) >= sayWaiting {
-			said = time.Now()
-			f.write(answer{Code: codeWaiting}) // an error shows at the next read
+	inFlight := make(chan struct{}, maxChunksInFlight)
+	lastKeepalive := time.Now()
+	sendKeepalive := func() {
+		if time.Since(lastKeepalive) >= keepaliveInterval {
+			lastKeepalive = time.Now()
+			f.writeMessage(response{Code: codeKeepalive}) // an error shows at the next read
 		}
 	}
 	for {
-		var a announcement
-		if err := f.read(&a); err != nil {
+		var a chunkHeader
+		if err := f.readMessage(&a); err != nil {
 			wg.Wait()
-			return clean(err)
+			return ignoreEOF(err)
 		}
-		room <- struct{}{}
-		if err := x.takeSlot(ctx, f); err != nil {
+		inFlight <- struct{}{}
+		if err := x.acquireStoreSlot(ctx, f); err != nil {
 			return err
 		}
 		b := make([]byte, a.Size)
-		if err := f.readBytes(b, waiting); err != nil {
-			<-x.slots
+		if err := f.readBytes(b, sendKeepalive); err != nil {
+			<-x.storeSlots
 			return err
 		}
 		wg.Go(func() {
-			x.store(from, f, a, b)
-			<-x.slots
-			<-room
+			x.storeAndAck(from, f, a, b)
+			<-x.storeSlots
+			<-inFlight
 		})
 	}
 }
 
-// store stores a chunk and says so. An error of writing ends the stream, which
+// storeAndAck stores a chunk and says so. An error of writing ends the stream, which
 // the reading side notices.
-func (x *Exchange) store(from ident.BoxID, f *flow, a announcement, b []byte) {
-	err := x.keep(a.Space, a.Hash, b)
-	if err != nil && !errors.Is(err, chunk.ErrFull) { // that is told in the status
+func (x *Syncer) storeAndAck(from ident.BoxID, f *watchedStream, a chunkHeader, b []byte) {
+	err := x.storeReceivedChunk(a.Space, a.Hash, b)
+	if err != nil && !errors.Is(err, chunk.ErrDiskFull) { // that is told in the status
 		x.cfg.Logger.Warn("store chunk of another box", "box", from.Short(), "err", err)
 	}
-	if f.write(answer{Code: codeOf(err), Hash: a.Hash}) != nil {
-		f.s.Reset()
+	if f.writeMessage(response{Code: codeForError(err), Hash: a.Hash}) != nil {
+		f.stream.Reset()
 	}
 }
 
-// takeSlot waits for room in memory, and tells the other side so.
-func (x *Exchange) takeSlot(ctx context.Context, f *flow) error {
+// acquireStoreSlot waits for room in memory, and tells the other side so.
+func (x *Syncer) acquireStoreSlot(ctx context.Context, f *watchedStream) error {
 	select {
-	case x.slots <- struct{}{}:
+	case x.storeSlots <- struct{}{}:
 		return nil
 	default:
 	}
-	f.rest()
-	defer f.progress()
-	ctx, cancel := context.WithTimeout(ctx, slotWait)
+	f.pauseStallTimer()
+	defer f.resetStallTimer()
+	ctx, cancel := context.WithTimeout(ctx, storeSlotTimeout)
 	defer cancel()
-	tick := time.NewTicker(sayWaiting)
+	tick := time.NewTicker(keepaliveInterval)
 	defer tick.Stop()
 	for {
 		select {
-		case x.slots <- struct{}{}:
+		case x.storeSlots <- struct{}{}:
 			return nil
 		case <-tick.C:
-			if err := f.write(answer{Code: codeWaiting}); err != nil {
+			if err := f.writeMessage(response{Code: codeKeepalive}); err != nil {
 				return err
 			}
-			f.rest()
+			f.pauseStallTimer()
 		case <-ctx.Done():
-			return ErrBusy
+			return ErrPeerBusy
 		}
 	}
 }

@@ -12,43 +12,43 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-func TestPushSendsWhatIsMissing(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(10, 100_000)
-		b.fill(bs, annas)
-		b.fill(bs[:4], berts)
-		if err := b.x[annas].Push(t.Context(), berts, append(hs, hs[7], hs[8])); err != nil {
+func TestPush_SendsOnlyMissingChunks(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(10, 100_000)
+		b.addChunks(bs, annaBox)
+		b.addChunks(bs[:4], bertBox)
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, append(hs, hs[7], hs[8])); err != nil {
 			t.Fatal(err)
 		}
-		b.stores[berts].hasAll(t, hs)
-		if _, puts := b.stores[berts].counts(); puts != 6 {
+		b.stores[bertBox].assertHasAll(t, hs)
+		if _, puts := b.stores[bertBox].getAndPutCounts(); puts != 6 {
 			t.Errorf("%d chunks were sent, want 6", puts)
 		}
 		for _, h := range hs {
-			if left := b.stores[berts].leases[h] - time.Now().UnixMilli(); left < leaseTime.Milliseconds()-10_000 {
+			if left := b.stores[bertBox].leases[h] - time.Now().UnixMilli(); left < leaseDuration.Milliseconds()-10_000 {
 				t.Errorf("the lease runs for %d ms", left)
 			}
 		}
 	})
 }
 
-func TestPushOfNothing(t *testing.T) {
-	run(t, []ident.BoxID{annas}, func(t *testing.T, b *bench) {
-		if err := b.x[annas].Push(t.Context(), berts, nil); err != nil {
+func TestPush_WithNoChunks(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox}, func(t *testing.T, b *testEnv) {
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, nil); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-func TestPushInManyParts(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(2*batch+10, 20)
-		b.fill(bs, annas)
-		if err := b.x[annas].Push(t.Context(), berts, hs); err != nil {
+func TestPush_SplitsLargeRequests(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(2*maxHashesPerRequest+10, 20)
+		b.addChunks(bs, annaBox)
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); err != nil {
 			t.Fatal(err)
 		}
-		b.stores[berts].hasAll(t, hs)
-		have, err := b.x[annas].Have(t.Context(), berts, append(hs, chunk.Sum([]byte("not there"))))
+		b.stores[bertBox].assertHasAll(t, hs)
+		have, err := b.syncers[annaBox].QueryAndLease(t.Context(), bertBox, append(hs, chunk.Sum([]byte("not there"))))
 		if err != nil || len(have) != len(hs)+1 || have[len(hs)] || !have[0] || !have[len(hs)-1] {
 			t.Errorf("have: %d answers, %v", len(have), err)
 		}
@@ -56,23 +56,23 @@ func TestPushInManyParts(t *testing.T) {
 }
 
 // The rule that files survive by: nil means confirmed.
-func TestPushFailsWhenOneChunkIsNotKept(t *testing.T) {
+func TestPush_FailsIfAnyChunkIsNotStored(t *testing.T) {
 	for name, tt := range map[string]struct{ err, want error }{
-		"full":    {chunk.ErrFull, ErrFull},
-		"stopped": {chunk.ErrStopped, ErrRefused},
-		"changed": {chunk.ErrContent, ErrContent},
+		"full":    {chunk.ErrDiskFull, ErrPeerDiskFull},
+		"stopped": {chunk.ErrStopped, ErrPeerFailed},
+		"changed": {chunk.ErrInvalidContent, ErrContentMismatch},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-				bs, hs := someChunks(9, 10_000)
-				b.fill(bs, annas)
-				b.stores[berts].fail = func(h chunk.Hash) error {
+			runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+				bs, hs := makeChunks(9, 10_000)
+				b.addChunks(bs, annaBox)
+				b.stores[bertBox].putError = func(h chunk.Hash) error {
 					if h == hs[5] {
 						return tt.err
 					}
 					return nil
 				}
-				if err := b.x[annas].Push(t.Context(), berts, hs); !errors.Is(err, tt.want) {
+				if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); !errors.Is(err, tt.want) {
 					t.Errorf("got %v, want %v", err, tt.want)
 				}
 			})
@@ -80,12 +80,12 @@ func TestPushFailsWhenOneChunkIsNotKept(t *testing.T) {
 	}
 }
 
-func TestPushOfAChunkThatIsNotHere(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(5, 10_000)
-		b.fill(bs[:4], annas)
+func TestPush_FailsFastOnMissingLocalChunk(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(5, 10_000)
+		b.addChunks(bs[:4], annaBox)
 		begin := time.Now()
-		if err := b.x[annas].Push(t.Context(), berts, hs); !errors.Is(err, chunk.ErrMissing) {
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); !errors.Is(err, chunk.ErrMissing) {
 			t.Errorf("got %v, want ErrMissing", err)
 		}
 		if time.Since(begin) > time.Second {
@@ -94,55 +94,55 @@ func TestPushOfAChunkThatIsNotHere(t *testing.T) {
 	})
 }
 
-func TestPushResumes(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(30, 200_000)
-		b.fill(bs, annas)
-		b.SetUpload(annas, 1<<20)
-		b.stores[berts].onPut = func(n int) {
+func TestPush_ResumesAfterOutage(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(30, 200_000)
+		b.addChunks(bs, annaBox)
+		b.SetUploadRate(annaBox, 1<<20)
+		b.stores[bertBox].onPut = func(n int) {
 			if n%4 == 0 && n < 30 {
-				b.Cut(annas, berts)
+				b.CutLink(annaBox, bertBox)
 				time.AfterFunc(2*time.Second, b.Heal)
 			}
 		}
-		if err := b.x[annas].Push(t.Context(), berts, hs); err != nil {
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); err != nil {
 			t.Fatal(err)
 		}
-		b.stores[berts].hasAll(t, hs)
-		if sent := b.Traffic(annas, berts).StreamBytes; sent > 30*200_000+8*window*200_000 {
+		b.stores[bertBox].assertHasAll(t, hs)
+		if sent := b.Traffic(annaBox, bertBox).StreamBytes; sent > 30*200_000+8*maxChunksInFlight*200_000 {
 			t.Errorf("%d bytes were sent for 6,000,000", sent)
 		}
 	})
 }
 
-func TestPushToABoxThatRestarts(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(30, 200_000)
-		b.fill(bs, annas)
-		b.SetUpload(annas, 1<<20)
+func TestPush_SurvivesReceiverRestart(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(30, 200_000)
+		b.addChunks(bs, annaBox)
+		b.SetUploadRate(annaBox, 1<<20)
 		var once sync.Once
-		b.stores[berts].onPut = func(n int) {
+		b.stores[bertBox].onPut = func(n int) {
 			if n == 12 {
 				once.Do(func() {
-					b.Leave(berts)
-					time.AfterFunc(3*time.Second, func() { b.start(berts) })
+					b.Leave(bertBox)
+					time.AfterFunc(3*time.Second, func() { b.startBox(bertBox) })
 				})
 			}
 		}
-		if err := b.x[annas].Push(t.Context(), berts, hs); err != nil {
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); err != nil {
 			t.Fatal(err)
 		}
-		b.stores[berts].hasAll(t, hs)
+		b.stores[bertBox].assertHasAll(t, hs)
 	})
 }
 
-func TestPushToADarkHouse(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(3, 1000)
-		b.fill(bs, annas)
-		b.Partition([]ident.BoxID{annas})
+func TestPush_FailsFastIfUnreachable(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(3, 1000)
+		b.addChunks(bs, annaBox)
+		b.Partition([]ident.BoxID{annaBox})
 		begin := time.Now()
-		err := b.x[annas].Push(t.Context(), berts, hs)
+		err := b.syncers[annaBox].Push(t.Context(), bertBox, hs)
 		if !errors.Is(err, transport.ErrUnreachable) || time.Since(begin) > 10*time.Second {
 			t.Errorf("got %v after %v, want ErrUnreachable soon", err, time.Since(begin))
 		}
@@ -150,165 +150,165 @@ func TestPushToADarkHouse(t *testing.T) {
 }
 
 // A link that swallows everything is found out by the lack of progress.
-func TestPushStalls(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(20, chunk.Size)
-		b.fill(bs, annas)
-		b.SetUpload(annas, 1<<20)
-		b.SetNotice(time.Hour)
-		time.AfterFunc(5*time.Second, func() { b.Cut(berts, annas) })
+func TestPush_DetectsStall(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(20, chunk.MaxSize)
+		b.addChunks(bs, annaBox)
+		b.SetUploadRate(annaBox, 1<<20)
+		b.SetFailureDetectionDelay(time.Hour)
+		time.AfterFunc(5*time.Second, func() { b.CutLink(bertBox, annaBox) })
 		begin := time.Now()
 		ctx := t.Context()
-		err := b.x[annas].Push(ctx, berts, hs)
+		err := b.syncers[annaBox].Push(ctx, bertBox, hs)
 		// The dials that follow the first stall end with the patience too.
 		if !errors.Is(err, ErrStalled) && !errors.Is(err, transport.ErrUnreachable) {
 			t.Errorf("got %v, want ErrStalled or ErrUnreachable", err)
 		}
-		if took := time.Since(begin); took > 5*time.Second+6*usualPatience {
+		if took := time.Since(begin); took > 5*time.Second+6*defaultStallTimeout {
 			t.Errorf("it took %v", took)
 		}
 	})
 }
 
 // Slow is not stalled: at 20 KiB/s one chunk takes longer than the patience.
-func TestPushOverASlowLink(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(6, chunk.Size)
-		b.fill(bs, annas)
-		b.SetUpload(annas, 20<<10)
-		if err := b.x[annas].Push(t.Context(), berts, hs); err != nil {
+func TestPush_ToleratesSlowLink(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(6, chunk.MaxSize)
+		b.addChunks(bs, annaBox)
+		b.SetUploadRate(annaBox, 20<<10)
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); err != nil {
 			t.Fatal(err)
 		}
-		b.stores[berts].hasAll(t, hs)
-		if sent := b.Traffic(annas, berts).StreamBytes; sent > 6*chunk.Size+10_000 {
+		b.stores[bertBox].assertHasAll(t, hs)
+		if sent := b.Traffic(annaBox, bertBox).StreamBytes; sent > 6*chunk.MaxSize+10_000 {
 			t.Errorf("%d bytes were sent for 6 MiB", sent)
 		}
 	})
 }
 
 // While the card of the other side is slow, neither side holds more than its window.
-func TestPushIsBoundedInMemory(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(40, 100_000)
-		b.fill(bs, annas)
-		to := b.stores[berts]
-		to.delay = 3 * time.Second
+func TestPush_BoundsMemoryUse(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(40, 100_000)
+		b.addChunks(bs, annaBox)
+		to := b.stores[bertBox]
+		to.putDelay = 3 * time.Second
 		to.onPut = func(int) {
-			read, _ := b.stores[annas].counts()
+			read, _ := b.stores[annaBox].getAndPutCounts()
 			to.mu.Lock()
 			defer to.mu.Unlock()
-			if stored := to.puts - to.putting; read > stored+window {
+			if stored := to.puts - to.activePuts; read > stored+maxChunksInFlight {
 				t.Errorf("%d chunks were read while %d are stored", read, stored)
 			}
 		}
-		if err := b.x[annas].Push(t.Context(), berts, hs); err != nil {
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); err != nil {
 			t.Fatal(err)
 		}
-		if to.most != window {
-			t.Errorf("%d chunks were stored at a time, want %d", to.most, window)
+		if to.maxActivePuts != maxChunksInFlight {
+			t.Errorf("%d chunks were stored at a time, want %d", to.maxActivePuts, maxChunksInFlight)
 		}
 	})
 }
 
 // A sender that does not wait for answers gets no more memory for it.
-func TestAGreedySenderIsHeldBack(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		b.stores[berts].delay = time.Second
-		f, err := b.x[annas].dial(t.Context(), berts, putService)
+func TestServePut_AppliesBackpressure(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		b.stores[bertBox].putDelay = time.Second
+		f, err := b.syncers[annaBox].dial(t.Context(), bertBox, putService)
 		if err != nil {
 			t.Fatal(err)
 		}
-		bs, hs := someChunks(20, 1000)
+		bs, hs := makeChunks(20, 1000)
 		for i, h := range hs {
-			if err := f.write(announcement{Hash: h, Size: 1000}, bs[i]...); err != nil {
+			if err := f.writeMessage(chunkHeader{Hash: h, Size: 1000}, bs[i]...); err != nil {
 				t.Fatal(err)
 			}
 		}
-		f.s.CloseWrite()
+		f.stream.CloseWrite()
 		for range hs {
-			var a answer
-			if err := f.read(&a); err != nil || a.Code != codeDone {
+			var a response
+			if err := f.readMessage(&a); err != nil || a.Code != codeOK {
 				t.Fatalf("code %d, %v", a.Code, err)
 			}
 		}
 		f.close(nil)
-		if most := b.stores[berts].most; most != window {
-			t.Errorf("%d chunks were in memory at a time, want %d", most, window)
+		if most := b.stores[bertBox].maxActivePuts; most != maxChunksInFlight {
+			t.Errorf("%d chunks were in memory at a time, want %d", most, maxChunksInFlight)
 		}
 	})
 }
 
 // Whoever waits for memory of the other side is told so, and does not give up.
-func TestPushWaitsForASlot(t *testing.T) {
-	run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-		bs, hs := someChunks(3, 1000)
-		b.fill(bs, annas)
-		for range storeSlots {
-			b.x[berts].slots <- struct{}{}
+func TestPush_WaitsForStoreSlot(t *testing.T) {
+	runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		bs, hs := makeChunks(3, 1000)
+		b.addChunks(bs, annaBox)
+		for range maxBufferedChunks {
+			b.syncers[bertBox].storeSlots <- struct{}{}
 		}
-		time.AfterFunc(4*usualPatience, func() {
-			for range storeSlots {
-				<-b.x[berts].slots
+		time.AfterFunc(4*defaultStallTimeout, func() {
+			for range maxBufferedChunks {
+				<-b.syncers[bertBox].storeSlots
 			}
 		})
-		if err := b.x[annas].Push(t.Context(), berts, hs); err != nil {
+		if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); err != nil {
 			t.Fatal(err)
 		}
-		if n := b.Traffic(annas, berts).Streams; n != 2 {
+		if n := b.Traffic(annaBox, bertBox).Streams; n != 2 {
 			t.Errorf("%d streams, want one question and one put", n)
 		}
 	})
 }
 
-// All peers together get no more memory than storeSlots chunks, and all get through.
-func TestManyPushersShareTheSlots(t *testing.T) {
-	boxes := []ident.BoxID{annas, "p1", "p2", "p3", "p4", "p5", "p6", "p7"}
-	run(t, boxes, func(t *testing.T, b *bench) {
-		b.stores[annas].delay = 20 * time.Second
+// All peers together get no more memory than maxBufferedChunks chunks, and all get through.
+func TestServePut_SharesStoreSlotsAmongSenders(t *testing.T) {
+	boxes := []ident.BoxID{annaBox, "p1", "p2", "p3", "p4", "p5", "p6", "p7"}
+	runWithBoxes(t, boxes, func(t *testing.T, b *testEnv) {
+		b.stores[annaBox].putDelay = 20 * time.Second
 		var wg sync.WaitGroup
 		for i, box := range boxes[1:] {
-			bs, hs := someChunks(8, 1000+i)
-			b.fill(bs, box)
+			bs, hs := makeChunks(8, 1000+i)
+			b.addChunks(bs, box)
 			wg.Go(func() {
-				if err := b.x[box].Push(t.Context(), annas, hs); err != nil {
+				if err := b.syncers[box].Push(t.Context(), annaBox, hs); err != nil {
 					t.Errorf("%s: %v", box, err)
 				}
-				b.stores[annas].hasAll(t, hs)
+				b.stores[annaBox].assertHasAll(t, hs)
 			})
 		}
 		wg.Wait()
-		if most := b.stores[annas].most; most != storeSlots {
-			t.Errorf("%d chunks were in memory at a time, want %d", most, storeSlots)
+		if most := b.stores[annaBox].maxActivePuts; most != maxBufferedChunks {
+			t.Errorf("%d chunks were in memory at a time, want %d", most, maxBufferedChunks)
 		}
 	})
 }
 
-func TestPushBelievesOnlyAnswersToWhatWasSent(t *testing.T) {
-	bs, hs := someChunks(2, 1000)
-	for name, answers := range map[string][]answer{
-		"of another chunk": {{Code: codeDone, Hash: chunk.Sum([]byte("?"))}},
-		"twice the same":   {{Code: codeDone, Hash: chunk.Hash{}}, {Code: codeDone, Hash: chunk.Hash{}}},
+func TestPush_RejectsInvalidAcks(t *testing.T) {
+	bs, hs := makeChunks(2, 1000)
+	for name, answers := range map[string][]response{
+		"of another chunk": {{Code: codeOK, Hash: chunk.Sum([]byte("?"))}},
+		"twice the same":   {{Code: codeOK, Hash: chunk.Hash{}}, {Code: codeOK, Hash: chunk.Hash{}}},
 		"of no meaning":    {{Code: 99}},
 		"none":             nil,
 		"zero":             {{}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
-				b.fill(bs, annas)
-				b.x[berts].serve(putService, func(_ ctxt, _ ident.BoxID, f *flow) error {
-					var first announcement
-					if err := f.read(&first); err != nil {
+			runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+				b.addChunks(bs, annaBox)
+				b.syncers[bertBox].registerService(putService, func(_ contextAlias, _ ident.BoxID, f *watchedStream) error {
+					var first chunkHeader
+					if err := f.readMessage(&first); err != nil {
 						return err
 					}
 					for _, a := range answers {
-						if a.Code == codeDone && a.Hash.IsZero() {
+						if a.Code == codeOK && a.Hash.IsZero() {
 							a.Hash = first.Hash
 						}
-						f.write(a)
+						f.writeMessage(a)
 					}
 					return f.readBytes(make([]byte, first.Size), nil)
 				})
-				if err := b.x[annas].Push(t.Context(), berts, hs); err == nil {
+				if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); err == nil {
 					t.Error("believed")
 				}
 			})
@@ -317,15 +317,15 @@ func TestPushBelievesOnlyAnswersToWhatWasSent(t *testing.T) {
 }
 
 // Whatever the link does: when Push says nil, everything is there.
-func TestPushThroughRoughWeather(t *testing.T) {
+func TestPush_SurvivesRandomFaults(t *testing.T) {
 	for seed := range uint64(20) {
-		run(t, []ident.BoxID{annas, berts}, func(t *testing.T, b *bench) {
+		runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			bs, hs := someChunks(40, 100_000)
-			b.fill(bs, annas)
-			b.SetUpload(annas, 200_000)
-			b.SetNotice(time.Duration(rng.IntN(4)) * time.Second)
-			b.stores[berts].delay = time.Duration(rng.IntN(300)) * time.Millisecond
+			bs, hs := makeChunks(40, 100_000)
+			b.addChunks(bs, annaBox)
+			b.SetUploadRate(annaBox, 200_000)
+			b.SetFailureDetectionDelay(time.Duration(rng.IntN(4)) * time.Second)
+			b.stores[bertBox].putDelay = time.Duration(rng.IntN(300)) * time.Millisecond
 			stop := make(chan struct{})
 			var wg sync.WaitGroup
 			wg.Go(func() {
@@ -337,11 +337,11 @@ func TestPushThroughRoughWeather(t *testing.T) {
 					}
 					switch rng.IntN(4) {
 					case 0:
-						b.Cut(annas, berts)
+						b.CutLink(annaBox, bertBox)
 					case 1:
-						b.Cut(berts, annas)
+						b.CutLink(bertBox, annaBox)
 					case 2:
-						b.start(berts)
+						b.startBox(bertBox)
 					}
 					time.Sleep(time.Duration(rng.IntN(3000)) * time.Millisecond)
 					b.Heal()
@@ -349,9 +349,9 @@ func TestPushThroughRoughWeather(t *testing.T) {
 			})
 			done := false
 			for range 50 {
-				if err := b.x[annas].Push(t.Context(), berts, hs); err == nil {
+				if err := b.syncers[annaBox].Push(t.Context(), bertBox, hs); err == nil {
 					done = true
-					b.stores[berts].hasAll(t, hs)
+					b.stores[bertBox].assertHasAll(t, hs)
 					break
 				}
 			}

@@ -6,53 +6,53 @@ import (
 	"redhen/provision/ident"
 )
 
-// due is whether a box is heard in time.
-type due struct {
-	over bool
-	next chan struct{} // closed when it becomes overdue; nil while nobody waits for that
+// overdueState is whether a box is heard in time.
+type overdueState struct {
+	isOverdue     bool
+	becameOverdue chan struct{} // closed when it becomes overdue; nil while nobody waits for that
 }
 
 // SetOverdue notes that the next sign of a box should have come, or that one has.
-func (l *List) SetOverdue(box ident.BoxID, over bool) {
+func (l *Tracker) SetOverdue(box ident.BoxID, overdue bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	d := l.due[box]
-	if d.over = over; over && d.next != nil {
-		close(d.next)
-		d.next = nil
+	d := l.overdue[box]
+	if d.isOverdue = overdue; overdue && d.becameOverdue != nil {
+		close(d.becameOverdue)
+		d.becameOverdue = nil
 	}
-	l.due[box] = d
+	l.overdue[box] = d
 }
 
-// Overdue reports whether a box is not worth waiting for, where another can be asked. It says so sooner than There, and errs more often.
-func (l *List) Overdue(box ident.BoxID) bool {
+// IsOverdue reports whether a box is not worth waiting for, where another can be asked. It says so sooner than There, and errs more often.
+func (l *Tracker) IsOverdue(box ident.BoxID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.due[box].over
+	return l.overdue[box].isOverdue
 }
 
-// WhenOverdue returns a channel that is closed when a box next becomes overdue.
-func (l *List) WhenOverdue(box ident.BoxID) <-chan struct{} {
+// OverdueSignal returns a channel that is closed when a box next becomes overdue.
+func (l *Tracker) OverdueSignal(box ident.BoxID) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	d := l.due[box]
-	if d.next == nil {
-		d.next = make(chan struct{})
-		l.due[box] = d
+	d := l.overdue[box]
+	if d.becameOverdue == nil {
+		d.becameOverdue = make(chan struct{})
+		l.overdue[box] = d
 	}
-	return d.next
+	return d.becameOverdue
 }
 
-// WhileInTime returns a context that ends then, too.
-func (l *List) WhileInTime(ctx context.Context, box ident.BoxID) (context.Context, context.CancelFunc) {
-	ctx, end := context.WithCancel(ctx)
-	overdue := l.WhenOverdue(box)
+// WithCancelOnOverdue returns a context that ends then, too.
+func (l *Tracker) WithCancelOnOverdue(ctx context.Context, box ident.BoxID) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	overdue := l.OverdueSignal(box)
 	go func() { // ends with ctx
-		defer end()
+		defer cancel()
 		select {
 		case <-overdue:
 		case <-ctx.Done():
 		}
 	}()
-	return ctx, end
+	return ctx, cancel
 }

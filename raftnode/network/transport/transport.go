@@ -11,18 +11,18 @@ import (
 	"redhen/provision/ident"
 )
 
-// MaxFrame is the largest frame that Send takes, in bytes: the largest raft entry
+// MaxFrameSize is the largest frame that Send takes, in bytes: the largest raft entry
 // (1 MiB) with room for what raft and raftnode put around it.
-const MaxFrame = 1<<20 + 64<<10
+const MaxFrameSize = 1<<20 + 64<<10
 
 // ErrUnreachable says that a box cannot be reached now.
 var ErrUnreachable = errors.New("box not in reach")
 
-// ErrNoService says that the box was reached, and does not offer the service.
-var ErrNoService = errors.New("service not offered")
+// ErrServiceNotOffered says that the box was reached, and does not offer the service.
+var ErrServiceNotOffered = errors.New("service not offered")
 
-// ErrReset says that a stream ended before its time: reset by either side, or the link broke.
-var ErrReset = errors.New("stream reset")
+// ErrStreamReset says that a stream ended before its time: reset by either side, or the link broke.
+var ErrStreamReset = errors.New("stream reset")
 
 // Stream is one two-way flow of bytes to another box, authenticated and encrypted
 // below. Any error but io.EOF and os.ErrDeadlineExceeded is final for both directions.
@@ -43,7 +43,7 @@ type Stream interface {
 // Network is what one box sees of the others. Its methods may be called from any
 // goroutine; Handle and Receive are called before the first frame or stream arrives.
 type Network interface {
-	// Send passes a frame of at most MaxFrame bytes to another box. It never blocks
+	// Send passes a frame of at most MaxFrameSize bytes to another box. It never blocks
 	// and promises nothing: a frame may be lost, come twice or late. The frame is the
 	// caller's again when Send returns.
 	Send(to ident.BoxID, frame []byte)

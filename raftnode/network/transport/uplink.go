@@ -5,96 +5,96 @@ import (
 	"time"
 )
 
-// Rank says whose bulk goes first where the line has not room for all. A lower rank does not
+// Priority says whose bulk goes first where the line has not room for all. A lower rank does not
 // stop meanwhile, but trickles.
-type Rank uint8
+type Priority uint8
 
 const (
-	Behind  Rank = iota // a further copy, for which nobody waits
-	Usual               // a write on its way to a second house; and any stream of which nothing else is said
-	Awaited             // somebody waits to read it
+	PriorityBackground  Priority = iota // a further copy, for which nobody waits
+	PriorityNormal                      // a write on its way to a second house; and any stream of which nothing else is said
+	PriorityInteractive                 // somebody waits to read it
 )
 
-// SetRank gives a rank to what is written to a stream from now on. A Mesh knows none.
-func SetRank(s Stream, r Rank) {
-	if s, ok := s.(*paced); ok {
+// SetPriority gives a rank to what is written to a stream from now on. A Mesh knows none.
+func SetPriority(s Stream, r Priority) {
+	if s, ok := s.(*pacedStream); ok {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.rank = r
+		s.priority = r
 	}
 }
 
-// patience is how long one piece gives way.
-func (r Rank) patience() time.Duration {
-	if r == Behind {
+// maxYieldTime is how long one piece gives way.
+func (r Priority) maxYieldTime() time.Duration {
+	if r == PriorityBackground {
 		return time.Second
 	}
 	return 100 * time.Millisecond
 }
 
-// turnLasts is for how long after a write: the next chunk is read from the disk meanwhile.
-const turnLasts = 20 * time.Millisecond
+// priorityHoldTime is for how long after a write: the next chunk is read from the disk meanwhile.
+const priorityHoldTime = 20 * time.Millisecond
 
-// turns knows of which ranks streams are writing.
-type turns struct {
-	mu      sync.Mutex // guards all below
-	writing [Awaited + 1]int
-	wrote   [Awaited + 1]time.Time
+// priorityTracker knows of which ranks streams are writing.
+type priorityTracker struct {
+	mu           sync.Mutex // guards all below
+	activeWrites [PriorityInteractive + 1]int
+	lastWriteAt  [PriorityInteractive + 1]time.Time
 }
 
-// take notes a write until done is called.
-func (t *turns) take(r Rank) (done func()) {
+// beginWrite notes a write until done is called.
+func (t *priorityTracker) beginWrite(r Priority) (done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.writing[r]++
+	t.activeWrites[r]++
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.writing[r]--
-		t.wrote[r] = time.Now()
+		t.activeWrites[r]--
+		t.lastWriteAt[r] = time.Now()
 	}
 }
 
-// above reports whether it is the turn of a higher rank.
-func (t *turns) above(r Rank) bool {
+// isHigherPriorityActive reports whether it is the turn of a higher rank.
+func (t *priorityTracker) isHigherPriorityActive(r Priority) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for r++; r <= Awaited; r++ {
-		if t.writing[r] > 0 || time.Since(t.wrote[r]) < turnLasts {
+	for r++; r <= PriorityInteractive; r++ {
+		if t.activeWrites[r] > 0 || time.Since(t.lastWriteAt[r]) < priorityHoldTime {
 			return true
 		}
 	}
 	return false
 }
 
-// uplink is what the bulk to all boxes shares.
-type uplink struct {
-	share share
-	turns turns
+// sharedUplink is what the bulk to all boxes shares.
+type sharedUplink struct {
+	limiter rateLimiter
+	writers priorityTracker
 
-	mu    sync.Mutex // guards all below
-	clear time.Time  // when the queue of what has left is gone
-	rests time.Time  // until when
+	mu           sync.Mutex // guards all below
+	queueEmptyAt time.Time  // when the queue of what has left is gone
+	pausedUntil  time.Time  // until when
 }
 
-// use notes a piece that leaves behind a queue, and returns how long it waits for the end of a rest.
-func (u *uplink) use(now time.Time, queue time.Duration) time.Duration {
+// recordSend notes a piece that leaves behind a queue, and returns how long it waits for the end of a rest.
+func (u *sharedUplink) recordSend(now time.Time, queueDelay time.Duration) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.clear = later(u.clear, now.Add(2*max(queue, queueFor)))
-	return u.rests.Sub(now)
+	u.queueEmptyAt = maxTime(u.queueEmptyAt, now.Add(2*max(queueDelay, targetQueueDelay)))
+	return u.pausedUntil.Sub(now)
 }
 
-// drain has all bulk rest until its queue is gone, and for so long at least; it returns after how long a marker
+// pauseUntilDrained has all bulk rest until its queue is gone, and for so long at least; it returns after how long a marker
 // has the line to itself. Else the queue of the bulk to one box would be taken for a part of the way to another.
-func (u *uplink) drain(now time.Time, least time.Duration) time.Duration {
+func (u *sharedUplink) pauseUntilDrained(now time.Time, minPause time.Duration) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.rests = later(u.rests, later(u.clear, now.Add(least)))
-	return u.rests.Sub(now) - leastRest
+	u.pausedUntil = maxTime(u.pausedUntil, maxTime(u.queueEmptyAt, now.Add(minPause)))
+	return u.pausedUntil.Sub(now) - minProbeInterval
 }
 
-func later(a, b time.Time) time.Time {
+func maxTime(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}

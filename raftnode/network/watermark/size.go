@@ -7,109 +7,109 @@ import (
 	"redhen/provision/ident"
 )
 
-func (r Row) into(rows map[ident.ShardID]Row) {
-	if r.Count.Replica == 0 || r.Count.Shard == ident.CircleShard {
-		delete(rows, r.Count.Shard)
+func (r ReplicaReport) storeIn(reports map[ident.ShardID]ReplicaReport) {
+	if r.Watermark.Replica == 0 || r.Watermark.Shard == ident.CircleShard {
+		delete(reports, r.Watermark.Shard)
 		return
 	}
-	r.Bytes = min(max(r.Bytes, 0), maxBytes)
-	r.Shared = min(max(r.Shared, 0), r.Bytes)
-	rows[r.Count.Shard] = r
+	r.Bytes = min(max(r.Bytes, 0), maxSpaceBytes)
+	r.SharedBytes = min(max(r.SharedBytes, 0), r.Bytes)
+	reports[r.Watermark.Shard] = r
 }
 
-// maxBytes keeps sums of sizes from running over.
-const maxBytes = 1 << 50
+// maxSpaceBytes keeps sums of sizes from running over.
+const maxSpaceBytes = 1 << 50
 
-// Size is the bytes of a space: files, older versions and what was removed.
-type Size struct {
-	Bytes  int64
-	Shared int64 // of them are in another space of its owner, too
+// SpaceSize is the bytes of a space: files, older versions and what was removed.
+type SpaceSize struct {
+	Bytes       int64
+	SharedBytes int64 // of them are in another space of its owner, too
 }
 
-// NoteShared takes what a space here shares with others.
-func (t *Book) NoteShared(shard ident.ShardID, bytes int64) {
+// SetSharedBytes takes what a space here shares with others.
+func (t *Tracker) SetSharedBytes(shard ident.ShardID, bytes int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.shared[shard] = bytes; bytes == 0 {
-		delete(t.shared, shard)
+	if t.sharedBytes[shard] = bytes; bytes == 0 {
+		delete(t.sharedBytes, shard)
 	}
-	if row, ok := t.own[shard]; ok && row.Shared != bytes {
+	if report, ok := t.localReports[shard]; ok && report.SharedBytes != bytes {
 		t.seq++
-		row.Shared, row.seq = bytes, t.seq
-		t.own[shard] = row
-		t.changed()
+		report.SharedBytes, report.seq = bytes, t.seq
+		t.localReports[shard] = report
+		t.onChange()
 	}
 }
 
-// Sizes returns the sizes of the spaces that this box or those others hold, each by the box that is furthest; nil below level 2.
-func (t *Book) Sizes(others []ident.BoxID) map[ident.ShardID]Size {
+// SpaceSizes returns the sizes of the spaces that this box or those others hold, each by the box that is furthest; nil below level 2.
+func (t *Tracker) SpaceSizes(others []ident.BoxID) map[ident.ShardID]SpaceSize {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.on {
+	if !t.enabled {
 		return nil
 	}
-	best := map[ident.ShardID]Row{}
-	for _, row := range t.own {
-		row.into(best)
+	best := map[ident.ShardID]ReplicaReport{}
+	for _, report := range t.localReports {
+		report.storeIn(best)
 	}
 	for _, box := range others {
 		if p := t.peers[box]; p != nil {
-			p.improve(best)
+			p.mergeNewerReports(best)
 		}
 	}
-	sizes := make(map[ident.ShardID]Size, len(best))
-	for shard, row := range best {
-		sizes[shard] = Size{row.Bytes, row.Shared}
+	sizes := make(map[ident.ShardID]SpaceSize, len(best))
+	for shard, report := range best {
+		sizes[shard] = SpaceSize{report.Bytes, report.SharedBytes}
 	}
 	return sizes
 }
 
-// improve takes the friend's rows where they are further, or as far and know of more that is shared.
-func (p *friend) improve(best map[ident.ShardID]Row) {
-	for shard, row := range p.rows {
-		if old, ok := best[shard]; !ok || !old.Count.At.Reaches(row.Count.At) || old.Count.At == row.Count.At && old.Shared < row.Shared {
-			best[shard] = row
+// mergeNewerReports takes the friend's rows where they are further, or as far and know of more that is shared.
+func (p *peerState) mergeNewerReports(best map[ident.ShardID]ReplicaReport) {
+	for shard, report := range p.reports {
+		if old, ok := best[shard]; !ok || !old.Watermark.Position.IsAtLeast(report.Watermark.Position) || old.Watermark.Position == report.Watermark.Position && old.SharedBytes < report.SharedBytes {
+			best[shard] = report
 		}
 	}
 }
 
-// Room is what a plan cannot read in the settings of a box.
-type Room struct {
-	// Disk is the bytes that its chunks have and may have, zero when not known; Reserved of them are its keeper's alone.
-	Disk     int64 `cbor:"1,keyasint,omitempty"`
-	Reserved int64 `cbor:"2,keyasint,omitempty"`
-	// Holds is the figure of BoxSettings.Given that the box keeps to, confirmed or not.
-	Holds int64 `cbor:"3,keyasint,omitempty"`
-	// Loose is the bytes of others that no space names yet, told while that figure leaves no room.
-	Loose int64 `cbor:"4,keyasint,omitempty"`
-	// Full are those who have filled a room of their own there, sorted.
-	Full []ident.AccountID `cbor:"5,keyasint,omitempty"`
+// BoxCapacity is what a plan cannot read in the settings of a box.
+type BoxCapacity struct {
+	// DiskCapacity is the bytes that its chunks have and may have, zero when not known; Reserved of them are its keeper's alone.
+	DiskCapacity  int64 `cbor:"1,keyasint,omitempty"`
+	KeeperReserve int64 `cbor:"2,keyasint,omitempty"`
+	// EnforcedQuota is the figure of BoxSettings.Given that the box keeps to, confirmed or not.
+	EnforcedQuota int64 `cbor:"3,keyasint,omitempty"`
+	// PendingBytes is the bytes of others that no space names yet, told while that figure leaves no room.
+	PendingBytes int64 `cbor:"4,keyasint,omitempty"`
+	// AccountsAtQuota are those who have filled a room of their own there, sorted.
+	AccountsAtQuota []ident.AccountID `cbor:"5,keyasint,omitempty"`
 }
 
-// near reports whether it is no news. A disk that other programs use is never the same twice.
-func (r Room) near(o Room) bool {
-	return max(r.Disk-o.Disk, o.Disk-r.Disk) <= o.Disk/64 && r.Holds == o.Holds && r.Loose == o.Loose && slices.Equal(r.Full, o.Full)
+// isApproxEqual reports whether it is no news. A disk that other programs use is never the same twice.
+func (r BoxCapacity) isApproxEqual(o BoxCapacity) bool {
+	return max(r.DiskCapacity-o.DiskCapacity, o.DiskCapacity-r.DiskCapacity) <= o.DiskCapacity/64 && r.EnforcedQuota == o.EnforcedQuota && r.PendingBytes == o.PendingBytes && slices.Equal(r.AccountsAtQuota, o.AccountsAtQuota)
 }
 
-// NoteRoom takes the room of this box.
-func (t *Book) NoteRoom(r Room) {
+// SetLocalCapacity takes the room of this box.
+func (t *Tracker) SetLocalCapacity(r BoxCapacity) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !r.near(t.room) {
+	if !r.isApproxEqual(t.localCapacity) {
 		t.seq++
-		t.room, t.roomSeq = r, t.seq
-		t.changed()
+		t.localCapacity, t.capacitySeq = r, t.seq
+		t.onChange()
 	}
 }
 
-// Rooms returns the room of this box and of those that have told; nil below level 2.
-func (t *Book) Rooms(self ident.BoxID) map[ident.BoxID]Room {
+// BoxCapacities returns the room of this box and of those that have told; nil below level 2.
+func (t *Tracker) BoxCapacities(self ident.BoxID) map[ident.BoxID]BoxCapacity {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.on {
+	if !t.enabled {
 		return nil
 	}
-	rooms := maps.Clone(t.rooms)
-	rooms[self] = t.room
-	return rooms
+	capacities := maps.Clone(t.peerCapacities)
+	capacities[self] = t.localCapacity
+	return capacities
 }

@@ -13,15 +13,15 @@ import (
 	"strings"
 )
 
-// runtimeFile is added to package runtime. It has the functions that the patches call.
+// runtimeSource is added to package runtime. It has the functions that the patches call.
 //
 //go:embed runtime.go.txt
-var runtimeFile string
+var runtimeSource string
 
-// patch replaces text that occurs exactly once in a file below GOROOT/src.
-type patch struct{ file, old, new string }
+// sourcePatch replaces text that occurs exactly once in a file below GOROOT/src.
+type sourcePatch struct{ file, old, new string }
 
-var patches = []patch{
+var sourcePatches = []sourcePatch{
 	// Random numbers.
 	{"runtime/rand.go", "func rand() uint64 {", `func rand() uint64 {
 	if inSeededBubble() {
@@ -79,8 +79,8 @@ func RuntimePatches() (map[string]string, error) {
 		return nil, fmt.Errorf("find GOROOT: %w", err)
 	}
 	src := filepath.Join(strings.TrimSpace(string(root)), "src")
-	files := map[string]string{filepath.Join(src, "runtime", "seeding.go"): runtimeFile}
-	for _, p := range patches {
+	files := map[string]string{filepath.Join(src, "runtime", "seeding.go"): runtimeSource}
+	for _, p := range sourcePatches {
 		path := filepath.Join(src, p.file)
 		original, err := os.ReadFile(path)
 		if err != nil {

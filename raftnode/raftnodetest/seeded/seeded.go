@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 )
 
-// Run calls fn in a synctest bubble on one processor, with crypto/rand seeded. If [Exact] is true,
+// Run calls fn in a synctest bubble on one processor, with crypto/rand seeded. If [Deterministic] is true,
 // the seed also determines math/rand, map order and scheduling. Run changes process-wide state, so
 // t must not be a parallel test, and fn must not rely on the working directory.
 func Run(t *testing.T, seed uint64, fn func(*testing.T)) {
@@ -27,7 +27,7 @@ func Run(t *testing.T, seed uint64, fn func(*testing.T)) {
 	startSeeding(seed)
 	defer stopSeeding()
 	synctest.Test(t, func(inner *testing.T) {
-		if Exact {
+		if Deterministic {
 			// Paths end up in map keys and error messages, so they must not vary either.
 			inner.Chdir(private)
 			inner.Setenv("GOTMPDIR", ".")

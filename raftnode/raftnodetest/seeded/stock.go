@@ -2,8 +2,8 @@
 
 package seeded
 
-// Exact reports whether the runtime is patched, so that a seed determines its run.
-const Exact = false
+// Deterministic reports whether the runtime is patched, so that a seed determines its run.
+const Deterministic = false
 
 func startSeeding(uint64) {}
 

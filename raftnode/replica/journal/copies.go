@@ -18,17 +18,17 @@ import (
 // damage, and one in which a power cut has left holes has the last beside it, of its generation.
 type Paths []string
 
-// fresh returns the names under which new files are filled.
-func (ps Paths) fresh() (fresh Paths) {
+// tempPaths returns the names under which new files are filled.
+func (ps Paths) tempPaths() (temps Paths) {
 	for _, p := range ps {
-		fresh = append(fresh, p+statedir.DotNew)
+		temps = append(temps, p+statedir.SuffixNew)
 	}
-	return fresh
+	return temps
 }
 
-// replace puts the fresh files in the place of the old ones, durably. Its error says "full" only while nothing is replaced.
-func (ps Paths) replace(fsys vfs.FS) error {
-	for i, from := range ps.fresh() {
+// renameTempFiles puts the fresh files in the place of the old ones, durably. Its error says "full" only while nothing is replaced.
+func (ps Paths) renameTempFiles(fsys vfs.FS) error {
+	for i, from := range ps.tempPaths() {
 		err := fsys.Rename(from, ps[i])
 		if err != nil && i == 0 {
 			return err
@@ -36,7 +36,7 @@ func (ps Paths) replace(fsys vfs.FS) error {
 		if err == nil {
 			err = fsys.SyncDir(path.Dir(from))
 		}
-		if vfs.ErrFull(err) {
+		if vfs.IsDiskFull(err) {
 			return fmt.Errorf("replaced in part: %v", err)
 		}
 		if err != nil {
@@ -60,10 +60,10 @@ func (ps Paths) Remove(fsys vfs.FS) error {
 	return nil
 }
 
-// copies are open files to which all is done alike.
-type copies []vfs.File
+// fileCopies are open files to which all is done alike.
+type fileCopies []vfs.File
 
-func (ps Paths) open(fsys vfs.FS, flag int) (cs copies, err error) {
+func (ps Paths) openAll(fsys vfs.FS, flag int) (cs fileCopies, err error) {
 	for _, p := range ps {
 		f, err := fsys.OpenFile(p, flag)
 		if err != nil {
@@ -74,7 +74,7 @@ func (ps Paths) open(fsys vfs.FS, flag int) (cs copies, err error) {
 	return cs, nil
 }
 
-func (cs copies) each(do func(vfs.File) error) error {
+func (cs fileCopies) forEach(do func(vfs.File) error) error {
 	for _, f := range cs {
 		if err := do(f); err != nil {
 			return err
@@ -83,28 +83,28 @@ func (cs copies) each(do func(vfs.File) error) error {
 	return nil
 }
 
-func (cs copies) Put(b []byte, at int64) error {
-	return cs.each(func(f vfs.File) error {
+func (cs fileCopies) WriteAllAt(b []byte, at int64) error {
+	return cs.forEach(func(f vfs.File) error {
 		_, err := f.WriteAt(b, at)
 		return err
 	})
 }
 
-// awaited returns those for which an Append waits.
-func (cs copies) awaited() copies {
+// syncedOnAppend returns those for which an Append waits.
+func (cs fileCopies) syncedOnAppend() fileCopies {
 	if len(cs) <= 2 {
 		return cs
 	}
-	return copies{cs[0], cs[len(cs)-1]}
+	return fileCopies{cs[0], cs[len(cs)-1]}
 }
 
-func (cs copies) Sync() error { return cs.each(vfs.File.Sync) }
+func (cs fileCopies) Sync() error { return cs.forEach(vfs.File.Sync) }
 
-func (cs copies) Truncate(size int64) error {
-	return cs.each(func(f vfs.File) error { return f.Truncate(size) })
+func (cs fileCopies) Truncate(size int64) error {
+	return cs.forEach(func(f vfs.File) error { return f.Truncate(size) })
 }
 
-func (cs copies) Close() (err error) {
+func (cs fileCopies) Close() (err error) {
 	for _, f := range cs {
 		err = errors.Join(err, f.Close())
 	}

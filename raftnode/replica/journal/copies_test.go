@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// putBack gives a file a content; nil removes it.
-func putBack(t *testing.T, d *vfstest.Disk, path string, b []byte) {
+// replaceFileContents gives a file a content; nil removes it.
+func replaceFileContents(t *testing.T, d *vfstest.Disk, path string, b []byte) {
 	t.Helper()
 	must(t, d.Remove(path))
 	if b != nil {
@@ -26,115 +26,115 @@ func putBack(t *testing.T, d *vfstest.Disk, path string, b []byte) {
 }
 
 // Whatever happens to all copies but one costs nothing, and that may be next.
-func TestOneCopyIsEnough(t *testing.T) {
+func TestOpen_RecoversFromSingleIntactCopy(t *testing.T) {
 	d := vfstest.New(1)
-	j := openTest(t, d, testPath)
-	must(t, j.Append(write(1)))
-	harms := map[string][]byte{"missing": nil, "emptied": {}, "of an old generation": content(t, d)}
-	j.file.stale = true
-	must(t, j.Append(write(2)))
-	harms["old"] = content(t, d)
-	must(t, j.Append(write(3)))
+	j := openTestJournal(t, d, testJournalPath)
+	must(t, j.Append(testWrite(1)))
+	damagedContents := map[string][]byte{"missing": nil, "emptied": {}, "of an old generation": readFirstCopy(t, d)}
+	j.file.needsRewrite = true
+	must(t, j.Append(testWrite(2)))
+	damagedContents["old"] = readFirstCopy(t, d)
+	must(t, j.Append(testWrite(3)))
 	must(t, j.Close())
-	whole := content(t, d)
-	for at := int64(0); at < j.file.end-block; at += block {
-		flipped := bytes.Clone(whole)
+	intact := readFirstCopy(t, d)
+	for at := int64(0); at < j.file.writeOffset-blockSize; at += blockSize {
+		flipped := bytes.Clone(intact)
 		flipped[at+20] ^= 1
-		harms[fmt.Sprint("flipped at ", at)] = flipped
-		harms[fmt.Sprint("cut at ", at)] = whole[:at]
-		harms[fmt.Sprint("cut behind ", at)] = whole[:at+20]
+		damagedContents[fmt.Sprint("flipped at ", at)] = flipped
+		damagedContents[fmt.Sprint("cut at ", at)] = intact[:at]
+		damagedContents[fmt.Sprint("cut behind ", at)] = intact[:at+20]
 	}
-	for name, b := range harms {
-		for i, path := range pathsOf(testPath) {
+	for name, b := range damagedContents {
+		for i, path := range testCopyPaths(testJournalPath) {
 			t.Run(fmt.Sprint(name, " ", i), func(t *testing.T) {
 				d := d.Clone(1)
-				for _, other := range slices.Delete(pathsOf(testPath), i, i+1) {
-					putBack(t, d, other, b)
+				for _, other := range slices.Delete(testCopyPaths(testJournalPath), i, i+1) {
+					replaceFileContents(t, d, other, b)
 				}
-				j := openTest(t, d, testPath)
-				wantPending(t, j, 1, 2, 3)
-				if i > 0 && name != "of an old generation" && !j.Mended() {
+				j := openTestJournal(t, d, testJournalPath)
+				checkPending(t, j, 1, 2, 3)
+				if i > 0 && name != "of an old generation" && !j.WasRepaired() {
 					t.Error("no word of it")
 				}
-				putBack(t, d, path, nil)
-				wantPending(t, openTest(t, d, testPath), 1, 2, 3)
+				replaceFileContents(t, d, path, nil)
+				checkPending(t, openTestJournal(t, d, testJournalPath), 1, 2, 3)
 			})
 		}
 	}
 }
 
-func TestCopiesFillEachOthersHoles(t *testing.T) {
+func TestOpen_CombinesPartlyDamagedCopies(t *testing.T) {
 	d := vfstest.New(1)
-	j := openTest(t, d, testPath)
-	for i, path := range pathsOf(testPath) {
-		at := j.file.end
-		must(t, j.Append(write(uint64(i+1))))
-		must(t, d.Flip(path, at+batchHead, 0))
+	j := openTestJournal(t, d, testJournalPath)
+	for i, path := range testCopyPaths(testJournalPath) {
+		at := j.file.writeOffset
+		must(t, j.Append(testWrite(uint64(i+1))))
+		must(t, d.FlipBit(path, at+batchHeaderSize, 0))
 	}
-	wantPending(t, openTest(t, d, testPath), 1, 2, 3)
+	checkPending(t, openTestJournal(t, d, testJournalPath), 1, 2, 3)
 }
 
 // A release that knows the first copy alone leaves no damage, before ours or in between.
-func TestACopyThatIsBehindIsNoDamage(t *testing.T) {
+func TestOpen_OutdatedCopyIsNotDamage(t *testing.T) {
 	d := vfstest.New(1)
 	for n := uint64(1); n <= 2; n++ {
-		old, err := Open(d, Paths{testPath}, quiet())
+		old, err := Open(d, Paths{testJournalPath}, discardLogger())
 		must(t, err)
-		must(t, old.Resolve(id(n-1)))
-		must(t, old.Append(write(n)))
-		j := openTest(t, d, testPath)
-		if wantPending(t, j, n); j.Mended() {
+		must(t, old.Resolve(testWriteID(n-1)))
+		must(t, old.Append(testWrite(n)))
+		j := openTestJournal(t, d, testJournalPath)
+		if checkPending(t, j, n); j.WasRepaired() {
 			t.Error("said to be damaged")
 		}
 	}
 }
 
-func TestAnEndThatNoPowerCutLeavesIsDamage(t *testing.T) {
+func TestOpen_MidSectorTruncationIsDamage(t *testing.T) {
 	d := vfstest.New(1)
-	j := openTest(t, d, testPath)
-	must(t, errors.Join(j.Append(write(1)), j.Append(write(2)), j.Close()))
-	whole := content(t, d)
-	for at := int64(1); at < j.file.end+block; at += 202 {
+	j := openTestJournal(t, d, testJournalPath)
+	must(t, errors.Join(j.Append(testWrite(1)), j.Append(testWrite(2)), j.Close()))
+	intact := readFirstCopy(t, d)
+	for at := int64(1); at < j.file.writeOffset+blockSize; at += 202 {
 		d := d.Clone(1)
-		for _, path := range pathsOf(testPath) {
-			putBack(t, d, path, whole[:at])
+		for _, path := range testCopyPaths(testJournalPath) {
+			replaceFileContents(t, d, path, intact[:at])
 		}
-		if _, err := Open(d, pathsOf(testPath), quiet()); errors.Is(err, ErrDamaged) != (at < j.file.end) {
-			t.Errorf("cut at %d of %d: %v", at, j.file.end, err)
+		if _, err := Open(d, testCopyPaths(testJournalPath), discardLogger()); errors.Is(err, ErrDamaged) != (at < j.file.writeOffset) {
+			t.Errorf("cut at %d of %d: %v", at, j.file.writeOffset, err)
 		}
 	}
 }
 
-// badFirst is a disk that does not give the first copy.
-type badFirst struct{ vfs.FS }
+// unreadableFirstCopyFS is a disk that does not give the first copy.
+type unreadableFirstCopyFS struct{ vfs.FS }
 
-func (d badFirst) OpenFile(name string, flag int) (vfs.File, error) {
-	if name == testPath {
+func (d unreadableFirstCopyFS) OpenFile(name string, flag int) (vfs.File, error) {
+	if name == testJournalPath {
 		return nil, syscall.EIO
 	}
 	return d.FS.OpenFile(name, flag)
 }
 
-func TestACopyThatDoesNotOpenCostsNothing(t *testing.T) {
+func TestOpen_ToleratesUnreadableCopy(t *testing.T) {
 	d := vfstest.New(1)
-	must(t, openTest(t, d, testPath).Append(write(1)))
-	wantPending(t, openTest(t, badFirst{d}, testPath), 1)
+	must(t, openTestJournal(t, d, testJournalPath).Append(testWrite(1)))
+	checkPending(t, openTestJournal(t, unreadableFirstCopyFS{d}, testJournalPath), 1)
 }
 
 // The copy for which nobody waits has holes after a power cut, and the next may come while it is made anew.
-func TestTwoPowerCutsInARowAreNoDamage(t *testing.T) {
+func TestOpen_SurvivesConsecutivePowerCuts(t *testing.T) {
 	for cut := range 70 {
 		d := vfstest.New(uint64(cut))
-		j := openTest(t, d, testPath)
+		j := openTestJournal(t, d, testJournalPath)
 		for n := range uint64(5) {
-			must(t, j.Append(write(n+1)))
+			must(t, j.Append(testWrite(n+1)))
 		}
 		d.Restart()
-		d.CutAt(cut + 1)
-		Open(d, pathsOf(testPath), quiet())
+		d.CutPowerAt(cut + 1)
+		Open(d, testCopyPaths(testJournalPath), discardLogger())
 		d.Restart()
-		j = openTest(t, d, testPath)
-		if wantPending(t, j, 1, 2, 3, 4, 5); j.Mended() {
+		j = openTestJournal(t, d, testJournalPath)
+		if checkPending(t, j, 1, 2, 3, 4, 5); j.WasRepaired() {
 			t.Errorf("cut at %d: said to be damaged", cut)
 		}
 	}

@@ -23,20 +23,20 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// book is what a journal has confirmed.
-type book struct {
-	next      uint64
-	confirmed []uint64        // not resolved, in order
-	resolved  map[uint64]bool // these may come back
-	tried     map[uint64]bool // these were refused or cut, and may be there after a cut
+// journalModel is what a journal has confirmed.
+type journalModel struct {
+	nextSeq     uint64
+	confirmed   []uint64        // not resolved, in order
+	resolved    map[uint64]bool // these may come back
+	unconfirmed map[uint64]bool // these were refused or cut, and may be there after a cut
 }
 
-func newBook() *book {
-	return &book{next: 1, resolved: map[uint64]bool{}, tried: map[uint64]bool{}}
+func newJournalModel() *journalModel {
+	return &journalModel{nextSeq: 1, resolved: map[uint64]bool{}, unconfirmed: map[uint64]bool{}}
 }
 
-// work does n random things with j; it ends with the first error.
-func (b *book) work(j *Journal, rng *rand.Rand, n int) error {
+// runRandomOps does n random things with j; it ends with the first error.
+func (b *journalModel) runRandomOps(j *Journal, rng *rand.Rand, n int) error {
 	for range n {
 		if rng.IntN(3) == 0 && len(b.confirmed) > 0 {
 			i := rng.IntN(len(b.confirmed))
@@ -46,40 +46,40 @@ func (b *book) work(j *Journal, rng *rand.Rand, n int) error {
 			n := b.confirmed[i]
 			b.confirmed = slices.Delete(b.confirmed, i, i+1)
 			b.resolved[n] = true
-			if err := j.Resolve(id(n)); err != nil {
+			if err := j.Resolve(testWriteID(n)); err != nil {
 				return err
 			}
 			continue
 		}
 		var ns []uint64
 		for range 1 + rng.IntN(40) {
-			ns = append(ns, b.next)
-			b.tried[b.next] = true
-			b.next++
+			ns = append(ns, b.nextSeq)
+			b.unconfirmed[b.nextSeq] = true
+			b.nextSeq++
 		}
-		if err := j.Append(writes(ns...)...); err != nil {
+		if err := j.Append(testWrites(ns...)...); err != nil {
 			return err
 		}
 		for _, n := range ns {
-			delete(b.tried, n)
+			delete(b.unconfirmed, n)
 		}
 		b.confirmed = append(b.confirmed, ns...)
 	}
 	return nil
 }
 
-// check compares a reopened journal with the book, and takes over what it has.
-func (b *book) check(t *testing.T, j *Journal) {
+// checkJournal compares a reopened journal with the book, and takes over what it has.
+func (b *journalModel) checkJournal(t *testing.T, j *Journal) {
 	t.Helper()
-	if j.Mended() {
+	if j.WasRepaired() {
 		t.Error("an honest disk is said to be damaged")
 	}
-	got := pending(t, j)
+	got := pendingSeqs(t, j)
 	var confirmed []uint64
 	for _, n := range got {
 		switch {
-		case b.resolved[n], b.tried[n]:
-			b.tried[n] = true
+		case b.resolved[n], b.unconfirmed[n]:
+			b.unconfirmed[n] = true
 			delete(b.resolved, n)
 		default:
 			confirmed = append(confirmed, n)
@@ -93,36 +93,36 @@ func (b *book) check(t *testing.T, j *Journal) {
 	}
 	b.confirmed = got
 	for _, n := range got {
-		delete(b.tried, n)
+		delete(b.unconfirmed, n)
 	}
-	b.tried = map[uint64]bool{} // what is not here now never comes
+	b.unconfirmed = map[uint64]bool{} // what is not here now never comes
 	maps.DeleteFunc(b.resolved, func(uint64, bool) bool { return true })
 }
 
-func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
+func discardLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-func crash(t *testing.T, seed uint64, rounds int) {
+func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	d, b := vfstest.New(seed), newBook()
+	d, b := vfstest.New(seed), newJournalModel()
 	must(t, d.MkdirAll("journal"))
-	d.Garbage(seed%2 == 0)
+	d.SetGarbageOnPowerCut(seed%2 == 0)
 	for round := range rounds {
-		d.CutAt(1 + rng.IntN(120))
-		j, err := Open(d, pathsOf(testPath), quiet())
+		d.CutPowerAt(1 + rng.IntN(120))
+		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		if err == nil {
-			b.check(t, j)
-			err = b.work(j, rng, 20)
+			b.checkJournal(t, j)
+			err = b.runRandomOps(j, rng, 20)
 		}
 		if err != nil && !errors.Is(err, vfstest.ErrPowerCut) {
 			t.Fatalf("seed %d, round %d: %v", seed, round, err)
 		}
 		d.Restart()
-		if j, err = Open(d, pathsOf(testPath), quiet()); err != nil {
+		if j, err = Open(d, testCopyPaths(testJournalPath), discardLogger()); err != nil {
 			t.Fatalf("seed %d, round %d: %v", seed, round, err)
 		}
-		b.check(t, j)
+		b.checkJournal(t, j)
 		if rng.IntN(2) == 0 {
-			if err := b.work(j, rng, 5); err != nil {
+			if err := b.runRandomOps(j, rng, 5); err != nil {
 				t.Fatalf("seed %d, round %d: %v", seed, round, err)
 			}
 			must(t, j.Close())
@@ -135,57 +135,57 @@ func crash(t *testing.T, seed uint64, rounds int) {
 
 // What was confirmed and not resolved is pending after a power cut at any
 // operation, in its order; what was lost once never comes back.
-func TestConfirmedWritesSurvivePowerCuts(t *testing.T) {
+func TestJournal_ConfirmedWritesSurvivePowerCuts(t *testing.T) {
 	seeds := uint64(15)
 	if !testtier.Long {
 		seeds = 3
 	}
 	for seed := range seeds {
-		crash(t, seed, 8)
+		runPowerCutRounds(t, seed, 8)
 	}
 }
 
 // Files that have been written anew, too.
-func TestPowerCutsWhileTheFileIsWrittenAnew(t *testing.T) {
+func TestJournal_SurvivesPowerCutDuringRewrite(t *testing.T) {
 	for cut := 1; cut < 30; cut++ {
 		d := vfstest.New(uint64(cut))
-		j, err := Open(d, pathsOf(testPath), quiet())
+		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		must(t, err)
 		var want []uint64
 		for n := range uint64(300) {
-			must(t, j.Append(write(n+1)))
+			must(t, j.Append(testWrite(n+1)))
 			if n%7 == 0 {
 				want = append(want, n+1)
 			} else {
-				must(t, j.Resolve(id(n+1)))
+				must(t, j.Resolve(testWriteID(n+1)))
 			}
 		}
-		j.file.fresh = 0 // so that it is due
-		d.CutAt(cut)
-		err = j.Append(write(1000))
+		j.file.initialSize = 0 // so that it is due
+		d.CutPowerAt(cut)
+		err = j.Append(testWrite(1000))
 		if err == nil {
 			want = append(want, 1000)
 		}
 		d.Restart()
-		j = openTest(t, d, testPath)
-		got := slices.DeleteFunc(pending(t, j), func(n uint64) bool { return !slices.Contains(want, n) })
+		j = openTestJournal(t, d, testJournalPath)
+		got := slices.DeleteFunc(pendingSeqs(t, j), func(n uint64) bool { return !slices.Contains(want, n) })
 		if !slices.Equal(got, want) {
 			t.Errorf("cut at %d: pending %v, want %v", cut, got, want)
 		}
 	}
 }
 
-func TestTheCrashTestCanFail(t *testing.T) {
+func TestJournal_LosesWritesIfDiskIgnoresSyncs(t *testing.T) {
 	lost := 0
 	for seed := range uint64(20) {
 		d := vfstest.New(seed)
-		j, err := Open(d, pathsOf(testPath), quiet())
+		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		must(t, err)
-		must(t, j.Append(write(1)))
-		d.LyingSync(true)
-		must(t, j.Append(write(2)))
+		must(t, j.Append(testWrite(1)))
+		d.SetIgnoreSyncs(true)
+		must(t, j.Append(testWrite(2)))
 		d.Restart()
-		if j, err = Open(d, pathsOf(testPath), quiet()); err != nil || j.Len() != 2 {
+		if j, err = Open(d, testCopyPaths(testJournalPath), discardLogger()); err != nil || j.Len() != 2 {
 			lost++
 		}
 	}
@@ -196,34 +196,34 @@ func TestTheCrashTestCanFail(t *testing.T) {
 
 // What lies behind a hole was never confirmed. It is left out, and stays out when
 // the hole is filled by a write of the same length.
-func TestWhatLiesBehindATornEndNeverComesBack(t *testing.T) {
+func TestJournal_DiscardsBatchesAfterTornWrite(t *testing.T) {
 	d := vfstest.New(1)
-	j := openTest(t, d, testPath)
-	must(t, j.Append(write(1)))
-	hole := j.file.end
-	for _, w := range writes(2, 3) { // the power goes before the sync of both
-		must(t, j.file.append([]record{{kindWrite, wire.MustMarshal(w)}}))
+	j := openTestJournal(t, d, testJournalPath)
+	must(t, j.Append(testWrite(1)))
+	hole := j.file.writeOffset
+	for _, w := range testWrites(2, 3) { // the power goes before the sync of both
+		must(t, j.file.writeRecords([]record{{recordKindWrite, wire.MustMarshal(w)}}))
 	}
-	for _, path := range pathsOf(testPath) {
-		must(t, d.Alter(path, func(b []byte) { clear(b[hole : hole+block]) }))
+	for _, path := range testCopyPaths(testJournalPath) {
+		must(t, d.CorruptFile(path, func(b []byte) { clear(b[hole : hole+blockSize]) }))
 	}
 
-	j = openTest(t, d, testPath)
-	wantPending(t, j, 1)
-	must(t, j.Append(write(4)))
-	wantPending(t, openTest(t, d, testPath), 1, 4)
+	j = openTestJournal(t, d, testJournalPath)
+	checkPending(t, j, 1)
+	must(t, j.Append(testWrite(4)))
+	checkPending(t, openTestJournal(t, d, testJournalPath), 1, 4)
 }
 
-func TestEveryOperationMayFail(t *testing.T) {
+func TestJournal_StopsAfterAnyIOError(t *testing.T) {
 	for n := 1; n < 50; n++ {
-		d, b := vfstest.New(uint64(n)), newBook()
-		j, err := Open(d, pathsOf(testPath), quiet())
+		d, b := vfstest.New(uint64(n)), newJournalModel()
+		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		must(t, err)
 		d.FailAt(n, syscall.EIO)
 		rng := rand.New(rand.NewPCG(uint64(n), 2))
 		failed := 0
 		for range 50 {
-			if err := b.work(j, rng, 1); err != nil {
+			if err := b.runRandomOps(j, rng, 1); err != nil {
 				if failed++; !errors.Is(err, ErrStopped) {
 					t.Errorf("operation %d: %v", n, err)
 				}
@@ -233,68 +233,68 @@ func TestEveryOperationMayFail(t *testing.T) {
 			t.Errorf("operation %d: nothing failed", n)
 		}
 		d.Restart()
-		b.check(t, openTest(t, d, testPath))
+		b.checkJournal(t, openTestJournal(t, d, testJournalPath))
 	}
 }
 
-func TestAFullDiskRefusesAndForgetsNothing(t *testing.T) {
-	step := int64(vfstest.Sector)
+func TestJournal_FullDiskRejectsWritesWithoutLoss(t *testing.T) {
+	step := int64(vfstest.SectorSize)
 	if !testtier.Long {
 		step *= 9
 	}
-	for room := int64(0); room < 40*vfstest.Sector; room += step {
-		d, b := vfstest.New(uint64(room)), newBook()
-		j, err := Open(d, pathsOf(testPath), quiet())
+	for freeBytes := int64(0); freeBytes < 40*vfstest.SectorSize; freeBytes += step {
+		d, b := vfstest.New(uint64(freeBytes)), newJournalModel()
+		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		must(t, err)
-		rng := rand.New(rand.NewPCG(uint64(room), 3))
-		must(t, b.work(j, rng, 3))
-		d.SetCapacity(d.Used() + room)
+		rng := rand.New(rand.NewPCG(uint64(freeBytes), 3))
+		must(t, b.runRandomOps(j, rng, 3))
+		d.SetCapacity(d.UsedBytes() + freeBytes)
 		refused := 0
 		for range 120 {
-			if err := b.work(j, rng, 1); err != nil {
-				if refused++; !errors.Is(err, ErrFull) {
-					t.Fatalf("%d bytes of room: %v", room, err)
+			if err := b.runRandomOps(j, rng, 1); err != nil {
+				if refused++; !errors.Is(err, ErrDiskFull) {
+					t.Fatalf("%d bytes of room: %v", freeBytes, err)
 				}
 			}
 		}
 		if refused == 0 {
-			t.Errorf("%d bytes of room: never full", room)
+			t.Errorf("%d bytes of room: never full", freeBytes)
 		}
-		b.tried = map[uint64]bool{} // refused, and so not even after a restart
+		b.unconfirmed = map[uint64]bool{} // refused, and so not even after a restart
 		d.SetCapacity(1)
-		j = openTest(t, d, testPath)
-		b.check(t, j)
-		if err := j.Append(write(b.next)); err != nil && !errors.Is(err, ErrFull) {
-			t.Errorf("%d bytes of room: after the restart: %v", room, err)
+		j = openTestJournal(t, d, testJournalPath)
+		b.checkJournal(t, j)
+		if err := j.Append(testWrite(b.nextSeq)); err != nil && !errors.Is(err, ErrDiskFull) {
+			t.Errorf("%d bytes of room: after the restart: %v", freeBytes, err)
 		}
 		d.SetCapacity(0)
-		must(t, b.work(j, rng, 10))
-		b.tried = map[uint64]bool{}
-		b.check(t, openTest(t, d, testPath))
+		must(t, b.runRandomOps(j, rng, 10))
+		b.unconfirmed = map[uint64]bool{}
+		b.checkJournal(t, openTestJournal(t, d, testJournalPath))
 	}
 }
 
 // A bit that flips in what was confirmed, in all copies, is damage or costs nothing.
-func TestRotIsDamage(t *testing.T) {
+func TestOpen_DetectsCorruption(t *testing.T) {
 	d := vfstest.New(1)
-	j := openTest(t, d, testPath)
+	j := openTestJournal(t, d, testJournalPath)
 	for n := range uint64(4) {
-		must(t, j.Append(writes(10*n+1, 10*n+2)...))
+		must(t, j.Append(testWrites(10*n+1, 10*n+2)...))
 	}
-	end := j.file.end
+	end := j.file.writeOffset
 	must(t, j.Close())
 	damaged := 0
 	for at := int64(0); at < end; at += 19 {
 		d := d.Clone(uint64(at))
-		for _, path := range pathsOf(testPath) {
-			must(t, d.Flip(path, at, uint(at)))
+		for _, path := range testCopyPaths(testJournalPath) {
+			must(t, d.FlipBit(path, at, uint(at)))
 		}
-		before := content(t, d)
-		j, err := Open(d, pathsOf(testPath), quiet())
+		before := readFirstCopy(t, d)
+		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		switch {
 		case errors.Is(err, ErrDamaged):
 			damaged++
-			if !bytes.Equal(before, content(t, d)) {
+			if !bytes.Equal(before, readFirstCopy(t, d)) {
 				t.Errorf("byte %d: the damaged file was changed", at)
 			}
 		case err != nil:
@@ -309,15 +309,15 @@ func TestRotIsDamage(t *testing.T) {
 	for name, b := range map[string][]byte{"empty": {}, "nonsense": []byte(strings.Repeat("x", 5000))} {
 		path := filepath.Join(t.TempDir(), "space.db")
 		must(t, os.WriteFile(path, b, 0o600))
-		if _, err := Open(vfs.OS{}, pathsOf(path), quiet()); !errors.Is(err, ErrDamaged) {
+		if _, err := Open(vfs.OS{}, testCopyPaths(path), discardLogger()); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%s file: %v", name, err)
 		}
 	}
 }
 
-func content(t *testing.T, d *vfstest.Disk) []byte {
+func readFirstCopy(t *testing.T, d *vfstest.Disk) []byte {
 	t.Helper()
-	f, err := d.OpenFile(testPath, os.O_RDONLY)
+	f, err := d.OpenFile(testJournalPath, os.O_RDONLY)
 	must(t, err)
 	defer f.Close()
 	size, err := f.Size()
@@ -333,9 +333,9 @@ func content(t *testing.T, d *vfstest.Disk) []byte {
 func TestKillNine(t *testing.T) {
 	const key = "REDHEN_JOURNAL_UNDER_TEST"
 	if path := os.Getenv(key); path != "" {
-		appendForEver(path)
+		appendForever(path)
 	}
-	path := filepath.Join(t.TempDir(), testPath)
+	path := filepath.Join(t.TempDir(), testJournalPath)
 	for round := range 3 {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestKillNine$")
 		cmd.Env = append(os.Environ(), key+"="+path)
@@ -352,9 +352,9 @@ func TestKillNine(t *testing.T) {
 			}
 		}
 		cmd.Wait()
-		j, err := Open(vfs.OS{}, pathsOf(path), quiet())
+		j, err := Open(vfs.OS{}, testCopyPaths(path), discardLogger())
 		must(t, err)
-		got := pending(t, j)
+		got := pendingSeqs(t, j)
 		if uint64(len(got)) < last || got[last-1] != last {
 			t.Fatalf("%d writes, %d were confirmed", len(got), last)
 		}
@@ -362,14 +362,14 @@ func TestKillNine(t *testing.T) {
 	}
 }
 
-// appendForEver appends one write after the other and prints those confirmed.
-func appendForEver(path string) {
-	j, err := Open(vfs.OS{}, pathsOf(path), quiet())
+// appendForever appends one write after the other and prints those confirmed.
+func appendForever(path string) {
+	j, err := Open(vfs.OS{}, testCopyPaths(path), discardLogger())
 	if err != nil {
 		panic(err)
 	}
 	for n := uint64(j.Len()) + 1; ; n++ {
-		if err := j.Append(write(n)); err != nil {
+		if err := j.Append(testWrite(n)); err != nil {
 			panic(err)
 		}
 		fmt.Println(n)

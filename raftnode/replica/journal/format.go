@@ -28,25 +28,25 @@ import (
 //
 // Zeros are written ahead, so that a sync has data to write and no new size.
 const (
-	magic     = "redhen journal 1"
-	block     = 4096
-	sector    = 512 // a power cut or a full disk leaves no part of one
-	ahead     = 16 * block
-	headSize  = len(magic) + 8 + 4
-	batchHead = 8 + 8 + 8 + 4
+	fileMagic       = "redhen journal 1"
+	blockSize       = 4096
+	sectorSize      = 512 // a power cut or a full disk leaves no part of one
+	zeroAheadSize   = 16 * blockSize
+	fileHeaderSize  = len(fileMagic) + 8 + 4
+	batchHeaderSize = 8 + 8 + 8 + 4
 
-	// maxRecords is the most bytes of records in a batch that is read.
-	maxRecords = 64 << 20
-	// copySize is about how many bytes of records go into one batch of a new file.
-	copySize = 256 << 10
-	// slack is how long a file is before it is looked at for what is resolved, in bytes.
-	slack = 1 << 20
+	// maxBatchBytes is the most bytes of records in a batch that is read.
+	maxBatchBytes = 64 << 20
+	// rewriteBatchBytes is about how many bytes of records go into one batch of a new file.
+	rewriteBatchBytes = 256 << 10
+	// minCompactionSize is how long a file is before it is looked at for what is resolved, in bytes.
+	minCompactionSize = 1 << 20
 )
 
 const (
-	kindWrite    byte = 1
-	kindResolved byte = 2
-	kindReceipt  byte = 3 // only behind a seal
+	recordKindWrite    byte = 1
+	recordKindResolved byte = 2
+	recordKindReceipt  byte = 3 // only behind a seal
 )
 
 type record struct {
@@ -56,43 +56,43 @@ type record struct {
 
 // batch is one batch, decoded.
 type batch struct {
-	generation, number, synced uint64
-	records                    []byte
+	generation, number, syncedBatches uint64
+	records                           []byte
 }
 
-func (b *batch) blocks() int64 {
-	return (int64(batchHead+len(b.records)+4) + block - 1) / block * block
+func (b *batch) paddedSize() int64 {
+	return (int64(batchHeaderSize+len(b.records)+4) + blockSize - 1) / blockSize * blockSize
 }
 
-func appendHead(b []byte, generation uint64) []byte {
-	return appendCRC(binary.BigEndian.AppendUint64(append(b, magic...), generation), 0)
+func appendFileHeader(b []byte, generation uint64) []byte {
+	return appendCRC(binary.BigEndian.AppendUint64(append(b, fileMagic...), generation), 0)
 }
 
-// parseHead reads the first block.
-func parseHead(b []byte) (generation uint64, ok bool) {
-	generation = binary.BigEndian.Uint64(b[len(magic):])
-	return generation, bytes.Equal(b[:headSize], appendHead(nil, generation))
+// parseFileHeader reads the first block.
+func parseFileHeader(b []byte) (generation uint64, ok bool) {
+	generation = binary.BigEndian.Uint64(b[len(fileMagic):])
+	return generation, bytes.Equal(b[:fileHeaderSize], appendFileHeader(nil, generation))
 }
 
 func appendBatch(b []byte, t batch) []byte {
 	start := len(b)
 	b = binary.BigEndian.AppendUint64(b, t.generation)
 	b = binary.BigEndian.AppendUint64(b, t.number)
-	b = binary.BigEndian.AppendUint64(b, t.synced)
+	b = binary.BigEndian.AppendUint64(b, t.syncedBatches)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(t.records)))
 	return appendCRC(append(b, t.records...), start)
 }
 
 // parseBatch reads exactly what appendBatch wrote; nil when it is bad.
 func parseBatch(b []byte) *batch {
-	if len(b) < batchHead+4 || int(binary.BigEndian.Uint32(b[24:])) != len(b)-batchHead-4 {
+	if len(b) < batchHeaderSize+4 || int(binary.BigEndian.Uint32(b[24:])) != len(b)-batchHeaderSize-4 {
 		return nil
 	}
 	body := b[: len(b)-4 : len(b)-4]
 	if !bytes.Equal(appendCRC(body, 0), b) {
 		return nil
 	}
-	return &batch{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), binary.BigEndian.Uint64(b[16:]), body[batchHead:]}
+	return &batch{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), binary.BigEndian.Uint64(b[16:]), body[batchHeaderSize:]}
 }
 
 func appendRecords(b []byte, records []record) []byte {
@@ -103,8 +103,8 @@ func appendRecords(b []byte, records []record) []byte {
 	return b
 }
 
-// eachRecord visits the records of a batch.
-func eachRecord(b []byte, visit func(record) error) error {
+// forEachRecord visits the records of a batch.
+func forEachRecord(b []byte, visit func(record) error) error {
 	for len(b) > 0 {
 		if len(b) < 5 || int64(binary.BigEndian.Uint32(b[1:])) > int64(len(b)-5) {
 			return fmt.Errorf("%w: %d bytes are no record", ErrDamaged, len(b))
@@ -122,16 +122,16 @@ func appendCRC(b []byte, start int) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[start:], crc32.MakeTable(crc32.Castagnoli)))
 }
 
-func padBlock(b []byte) []byte {
-	if rest := len(b) % block; rest > 0 {
-		b = append(b, make([]byte, block-rest)...)
+func padToBlock(b []byte) []byte {
+	if rest := len(b) % blockSize; rest > 0 {
+		b = append(b, make([]byte, blockSize-rest)...)
 	}
 	return b
 }
 
-func encodeID(id catalog.WriteID) []byte { return wire.MustMarshal(id) }
+func encodeWriteID(id catalog.WriteID) []byte { return wire.MustMarshal(id) }
 
-func decodeID(b []byte) (id catalog.WriteID, err error) {
+func decodeWriteID(b []byte) (id catalog.WriteID, err error) {
 	err = wire.Unmarshal(b, &id)
 	return id, err
 }

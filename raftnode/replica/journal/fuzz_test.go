@@ -13,33 +13,33 @@ import (
 // FuzzOpen reads files that anybody may have written: opening ends with a
 // journal or with ErrDamaged, and what opens can be appended to.
 func FuzzOpen(f *testing.F) {
-	good := padBlock(appendHead(nil, 9))
+	good := padToBlock(appendFileHeader(nil, 9))
 	f.Add(good, false)
-	body := appendRecords(nil, []record{{kindWrite, []byte("x")}, {kindResolved, encodeID(id(3))}})
-	f.Add(append(good, padBlock(appendBatch(nil, batch{9, 0, 0, body}))...), true)
-	f.Add(append(good, padBlock(appendBatch(nil, batch{9, 1, 1, nil}))...), true)
-	f.Fuzz(func(t *testing.T, b []byte, sign bool) {
-		if sign && len(b) >= block+batchHead+4 { // get past the checksums
-			copy(b, appendHead(nil, 9))
-			binary.BigEndian.PutUint64(b[block:], 9)
-			n := min(int(binary.BigEndian.Uint32(b[block+24:])), len(b)-block-batchHead-4)
-			copy(b[block+batchHead+n:], appendCRC(bytes.Clone(b[block:block+batchHead+n]), 0)[batchHead+n:])
+	body := appendRecords(nil, []record{{recordKindWrite, []byte("x")}, {recordKindResolved, encodeWriteID(testWriteID(3))}})
+	f.Add(append(good, padToBlock(appendBatch(nil, batch{9, 0, 0, body}))...), true)
+	f.Add(append(good, padToBlock(appendBatch(nil, batch{9, 1, 1, nil}))...), true)
+	f.Fuzz(func(t *testing.T, b []byte, fixChecksums bool) {
+		if fixChecksums && len(b) >= blockSize+batchHeaderSize+4 { // get past the checksums
+			copy(b, appendFileHeader(nil, 9))
+			binary.BigEndian.PutUint64(b[blockSize:], 9)
+			n := min(int(binary.BigEndian.Uint32(b[blockSize+24:])), len(b)-blockSize-batchHeaderSize-4)
+			copy(b[blockSize+batchHeaderSize+n:], appendCRC(bytes.Clone(b[blockSize:blockSize+batchHeaderSize+n]), 0)[batchHeaderSize+n:])
 		}
 		d := vfstest.New(1)
 		must(t, d.MkdirAll("journal"))
-		file, err := d.OpenFile(testPath, os.O_RDWR|os.O_CREATE)
+		file, err := d.OpenFile(testJournalPath, os.O_RDWR|os.O_CREATE)
 		must(t, err)
 		_, err = file.WriteAt(b, 0)
 		must(t, err)
-		j, err := Open(d, pathsOf(testPath), quiet())
+		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
 		if errors.Is(err, ErrDamaged) {
 			return
 		}
 		must(t, err)
 		n := j.Len()
-		must(t, j.Append(write(1<<40)))
+		must(t, j.Append(testWrite(1<<40)))
 		must(t, j.Close())
-		if j = openTest(t, d, testPath); j.Len() != n+1 {
+		if j = openTestJournal(t, d, testJournalPath); j.Len() != n+1 {
 			t.Errorf("%d writes, then %d", n, j.Len())
 		}
 	})
@@ -55,11 +55,11 @@ func FuzzParseBatch(f *testing.F) {
 }
 
 func FuzzParseReceipts(f *testing.F) {
-	f.Add(appendReceipts(nil, writes(1, 2)))
-	f.Add(appendRecords(nil, []record{{kindReceipt, []byte("x")}}))
+	f.Add(appendReceipts(nil, testWrites(1, 2)))
+	f.Add(appendRecords(nil, []record{{recordKindReceipt, []byte("x")}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		signed := appendBatch(nil, batch{records: b})
-		if n := len(parseReceipts(b)) + len(parseReceipts(signed)); n > len(b) {
+		framed := appendBatch(nil, batch{records: b})
+		if n := len(parseReceipts(b)) + len(parseReceipts(framed)); n > len(b) {
 			t.Errorf("%d receipts in %d bytes", n, len(b))
 		}
 	})

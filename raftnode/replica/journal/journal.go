@@ -19,8 +19,8 @@ var (
 	// ErrDamaged says that a part that was once confirmed can be read in no
 	// copy. The files are left as they are, for the caller to keep aside.
 	ErrDamaged = errors.New("journal is damaged")
-	// ErrFull says that the disk is full: the write was not accepted. What was accepted before is unharmed.
-	ErrFull = errors.New("disk is full")
+	// ErrDiskFull says that the disk is full: the write was not accepted. What was accepted before is unharmed.
+	ErrDiskFull = errors.New("disk is full")
 	// ErrStopped says that the disk failed or did not confirm what was written.
 	// Nothing more is accepted until the journal is opened anew.
 	ErrStopped = errors.New("journal is stopped")
@@ -34,98 +34,98 @@ var (
 // A write stands in the file from Append to Resolve. A crash may undo a Resolve,
 // never an Append: a write that comes back is offered again, and its ID makes that harmless.
 type Journal struct {
-	mended bool
+	repaired bool
 
-	// turn holds one token: who takes it may write to the file, and owns what
+	// fileLock holds one token: who takes it may write to the file, and owns what
 	// follows. It is taken before mu. (A mutex would do, but hide waiting from synctest.)
-	turn   chan struct{}
-	file   *file
-	closed bool
+	fileLock chan struct{}
+	file     *journalFile
+	closed   bool
 
-	mu       sync.Mutex // guards what follows
-	gathered *group     // what the next commit writes; nil when nothing waits
-	next     uint64     // place of the next write
-	places   map[catalog.WriteID]uint64
-	writes   map[uint64]catalog.Write // by place; Invariant: all are on disk
-	resolved []catalog.WriteID        // not yet said in the file
+	mu                 sync.Mutex   // guards what follows
+	nextGroup          *commitGroup // what the next commit writes; nil when nothing waits
+	nextPosition       uint64       // place of the next write
+	positionByID       map[catalog.WriteID]uint64
+	writes             map[uint64]catalog.Write // by place; Invariant: all are on disk
+	unrecordedResolved []catalog.WriteID        // not yet said in the file
 }
 
-// group is the writes of callers who wait for the same commit.
-type group struct {
-	writes []catalog.Write
-	bodies [][]byte
-	done   bool // err is final; guarded by turn
-	err    error
+// commitGroup is the writes of callers who wait for the same commit.
+type commitGroup struct {
+	writes        []catalog.Write
+	encodedWrites [][]byte
+	done          bool // err is final; guarded by turn
+	err           error
 }
 
-// lazyResolves is how many settled writes may wait for the next Append to be told
+// maxDeferredResolves is how many settled writes may wait for the next Append to be told
 // to the file, while others are not settled.
-const lazyResolves = 64
+const maxDeferredResolves = 64
 
 func newJournal() *Journal {
-	return &Journal{turn: make(chan struct{}, 1), places: map[catalog.WriteID]uint64{}, writes: map[uint64]catalog.Write{}}
+	return &Journal{fileLock: make(chan struct{}, 1), positionByID: map[catalog.WriteID]uint64{}, writes: map[uint64]catalog.Write{}}
 }
 
 // Open opens a journal, or makes an empty one, with its directories; slog.Default when logger is nil. What one copy
 // lacks it gets from the others; ErrDamaged when none has it. A full disk does not keep it from opening.
 func Open(fsys vfs.FS, paths Paths, logger *slog.Logger) (*Journal, error) {
 	j := newJournal()
-	if err := j.read(fsys, paths, cmp.Or(logger, slog.Default())); err != nil {
+	if err := j.loadFromDisk(fsys, paths, cmp.Or(logger, slog.Default())); err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
-	if err := j.begin(); err != nil && !vfs.ErrFull(err) {
+	if err := j.syncAfterOpen(); err != nil && !vfs.IsDiskFull(err) {
 		return nil, fmt.Errorf("open journal: %w", errors.Join(err, j.file.close()))
 	}
 	return j, nil
 }
 
-func (j *Journal) read(fsys vfs.FS, paths Paths, logger *slog.Logger) error {
+func (j *Journal) loadFromDisk(fsys vfs.FS, paths Paths, logger *slog.Logger) error {
 	for _, p := range paths {
 		if err := fsys.MkdirAll(path.Dir(p)); err != nil {
 			return err
 		}
 	}
-	ss, err := scanAll(fsys, paths)
+	ss, err := scanAllCopies(fsys, paths)
 	if err != nil {
 		return err
 	}
-	left, err := ss.remains()
+	recovered, err := ss.recoverWrites()
 	if err != nil {
 		return err
 	}
-	for _, w := range left.Writes {
+	for _, w := range recovered.Writes {
 		j.add(w)
 	}
-	if j.mended = ss.harmed(); ss.there() && !ss.alike() {
-		logger.Info("journal is written anew", "path", paths[0], "harmed", j.mended)
+	if j.repaired = ss.hasDamagedCopy(); ss.anyExists() && !ss.identicalAndClean() {
+		logger.Info("journal is written anew", "path", paths[0], "harmed", j.repaired)
 	}
-	j.file, err = openFile(fsys, paths, ss)
+	j.file, err = openJournalFile(fsys, paths, ss)
 	return err
 }
 
-// Mended reports whether Open found damage that cost nothing. What a power cut leaves is none.
-func (j *Journal) Mended() bool { return j.mended }
+// WasRepaired reports whether Open found damage that cost nothing. What a power cut leaves is none.
+func (j *Journal) WasRepaired() bool { return j.repaired }
 
-// begin makes durable what a killed program may have left unsynced.
-func (j *Journal) begin() error {
-	if err := j.file.prepare(j.Pending); err != nil {
+// syncAfterOpen makes durable what a killed program may have left unsynced.
+func (j *Journal) syncAfterOpen() error {
+	if err := j.file.rewriteIfNeeded(j.Pending); err != nil {
 		return err
 	}
 	return j.file.sync()
 }
 
-// replay takes in one record of the file, and returns the write that it is about.
-func (j *Journal) replay(r record) (none catalog.WriteID, _ error) {
+// replayRecord takes in one record of the file, and returns the write that it is about.
+func (j *Journal) replayRecord(r record) (none catalog.WriteID, _ error) {
 	switch r.kind {
-	case kindWrite:
+	case recordKindWrite:
 		w, err := catalog.DecodeWrite(r.body)
 		if err != nil {
 			return none, fmt.Errorf("%w: %w", ErrDamaged, err)
 		}
 		j.add(w)
 		return w.ID, nil
-	case kindResolved:
-		id, err := decodeID(r.body)
+	case recordKindResolved:
+		id, err := decodeWriteID(r.body)
 		if err != nil {
 			return none, fmt.Errorf("%w: %w", ErrDamaged, err)
 		}
@@ -137,19 +137,19 @@ func (j *Journal) replay(r record) (none catalog.WriteID, _ error) {
 
 // add takes a write that is on disk. One that is there already keeps its place.
 func (j *Journal) add(w catalog.Write) {
-	if _, ok := j.places[w.ID]; ok {
+	if _, ok := j.positionByID[w.ID]; ok {
 		return
 	}
-	j.places[w.ID], j.writes[j.next] = j.next, w
-	j.next++
+	j.positionByID[w.ID], j.writes[j.nextPosition] = j.nextPosition, w
+	j.nextPosition++
 }
 
 // remove reports whether the write was there.
 func (j *Journal) remove(id catalog.WriteID) bool {
-	place, ok := j.places[id]
+	position, ok := j.positionByID[id]
 	if ok {
-		delete(j.writes, place)
-		delete(j.places, id)
+		delete(j.writes, position)
+		delete(j.positionByID, id)
 	}
 	return ok
 }
@@ -167,9 +167,9 @@ func (j *Journal) Append(ws ...catalog.Write) error {
 			return fmt.Errorf("append to journal: %w", err)
 		}
 	}
-	g := j.join(ws, bodies)
-	j.turn <- struct{}{}
-	defer j.giveTurn()
+	g := j.joinNextGroup(ws, bodies)
+	j.fileLock <- struct{}{}
+	defer j.unlockFile()
 	if !g.done {
 		j.commit(g)
 	}
@@ -179,62 +179,62 @@ func (j *Journal) Append(ws ...catalog.Write) error {
 	return nil
 }
 
-func (j *Journal) giveTurn() { <-j.turn }
+func (j *Journal) unlockFile() { <-j.fileLock }
 
-// join adds to the group that the next commit writes.
-func (j *Journal) join(ws []catalog.Write, bodies [][]byte) *group {
+// joinNextGroup adds to the group that the next commit writes.
+func (j *Journal) joinNextGroup(ws []catalog.Write, bodies [][]byte) *commitGroup {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.gathered == nil {
-		j.gathered = &group{}
+	if j.nextGroup == nil {
+		j.nextGroup = &commitGroup{}
 	}
-	g := j.gathered
+	g := j.nextGroup
 	g.writes = append(g.writes, ws...)
-	g.bodies = append(g.bodies, bodies...)
+	g.encodedWrites = append(g.encodedWrites, bodies...)
 	return g
 }
 
 // commit writes the gathered group, which is g. Callers hold turn.
-func (j *Journal) commit(g *group) {
+func (j *Journal) commit(g *commitGroup) {
 	j.mu.Lock()
-	j.gathered = nil // who comes now waits for the next commit
-	resolved := j.resolved
+	j.nextGroup = nil // who comes now waits for the next commit
+	resolved := j.unrecordedResolved
 	j.mu.Unlock()
 
-	g.done, g.err = true, j.write(resolved, g.bodies)
+	g.done, g.err = true, j.writeAndSync(resolved, g.encodedWrites)
 	if g.err != nil {
 		return
 	}
-	j.file.seal(g.writes)
+	j.file.writeSeal(g.writes)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.resolved = j.resolved[len(resolved):]
+	j.unrecordedResolved = j.unrecordedResolved[len(resolved):]
 	for _, w := range g.writes {
 		j.add(w)
 	}
 }
 
-// write writes and syncs. Callers hold turn.
-func (j *Journal) write(resolved []catalog.WriteID, bodies [][]byte) error {
+// writeAndSync writes and syncs. Callers hold turn.
+func (j *Journal) writeAndSync(resolved []catalog.WriteID, bodies [][]byte) error {
 	if j.closed {
 		return ErrClosed
 	}
-	if err := j.file.prepare(j.Pending); err != nil {
+	if err := j.file.rewriteIfNeeded(j.Pending); err != nil {
 		return err
 	}
-	if err := j.file.append(resolvedAndWrites(resolved, bodies)); err != nil {
+	if err := j.file.writeRecords(buildRecords(resolved, bodies)); err != nil {
 		return err
 	}
-	return j.file.syncOnly(j.file.f.awaited())
+	return j.file.syncCopies(j.file.copies.syncedOnAppend())
 }
 
-func resolvedAndWrites(resolved []catalog.WriteID, bodies [][]byte) []record {
+func buildRecords(resolved []catalog.WriteID, bodies [][]byte) []record {
 	records := make([]record, 0, len(resolved)+len(bodies))
 	for _, id := range resolved {
-		records = append(records, record{kindResolved, encodeID(id)})
+		records = append(records, record{recordKindResolved, encodeWriteID(id)})
 	}
 	for _, b := range bodies {
-		records = append(records, record{kindWrite, b})
+		records = append(records, record{recordKindWrite, b})
 	}
 	return records
 }
@@ -245,21 +245,21 @@ func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 	j.mu.Lock()
 	for _, id := range ids {
 		if j.remove(id) {
-			j.resolved = append(j.resolved, id)
+			j.unrecordedResolved = append(j.unrecordedResolved, id)
 		}
 	}
-	due := len(j.resolved) > 0 && (len(j.writes) == 0 || len(j.resolved) >= lazyResolves)
+	due := len(j.unrecordedResolved) > 0 && (len(j.writes) == 0 || len(j.unrecordedResolved) >= maxDeferredResolves)
 	j.mu.Unlock()
 	if !due {
 		return nil
 	}
 	select {
-	case j.turn <- struct{}{}:
-		defer j.giveTurn()
+	case j.fileLock <- struct{}{}:
+		defer j.unlockFile()
 	default: // the next Append tells it, or Close
 		return nil
 	}
-	if err := j.tellResolved(); err != nil {
+	if err := j.recordResolved(); err != nil {
 		return fmt.Errorf("resolve in journal: %w", err)
 	}
 	return nil
@@ -267,14 +267,14 @@ func (j *Journal) Resolve(ids ...catalog.WriteID) error {
 
 // Sync has no later start bring back a write that is resolved.
 func (j *Journal) Sync() error {
-	j.turn <- struct{}{}
-	defer j.giveTurn()
+	j.fileLock <- struct{}{}
+	defer j.unlockFile()
 	if j.closed {
 		return ErrClosed
 	}
-	err := j.file.prepare(j.Pending)
+	err := j.file.rewriteIfNeeded(j.Pending)
 	if err == nil {
-		err = j.tellResolved()
+		err = j.recordResolved()
 	}
 	if err == nil {
 		err = j.file.sync()
@@ -285,22 +285,22 @@ func (j *Journal) Sync() error {
 	return nil
 }
 
-// tellResolved writes what is resolved, without a sync. Callers hold turn.
-func (j *Journal) tellResolved() error {
+// recordResolved writes what is resolved, without a sync. Callers hold turn.
+func (j *Journal) recordResolved() error {
 	if j.closed {
 		return ErrClosed
 	}
 	j.mu.Lock()
-	resolved := j.resolved
+	resolved := j.unrecordedResolved
 	j.mu.Unlock()
-	if len(resolved) == 0 || j.file.stale {
+	if len(resolved) == 0 || j.file.needsRewrite {
 		return nil // a new file will be without them
 	}
-	if err := j.file.append(resolvedAndWrites(resolved, nil)); err != nil {
+	if err := j.file.writeRecords(buildRecords(resolved, nil)); err != nil {
 		return err
 	}
 	j.mu.Lock()
-	j.resolved = j.resolved[len(resolved):]
+	j.unrecordedResolved = j.unrecordedResolved[len(resolved):]
 	j.mu.Unlock()
 	return nil
 }
@@ -310,8 +310,8 @@ func (j *Journal) Pending() []catalog.Write {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	ws := make([]catalog.Write, 0, len(j.writes))
-	for _, place := range slices.Sorted(maps.Keys(j.writes)) {
-		ws = append(ws, j.writes[place])
+	for _, position := range slices.Sorted(maps.Keys(j.writes)) {
+		ws = append(ws, j.writes[position])
 	}
 	return ws
 }
@@ -325,16 +325,16 @@ func (j *Journal) Len() int {
 
 // Close writes what was resolved and closes the file. Close again does nothing.
 func (j *Journal) Close() error {
-	j.turn <- struct{}{}
-	defer j.giveTurn()
+	j.fileLock <- struct{}{}
+	defer j.unlockFile()
 	if j.closed {
 		return nil
 	}
-	err := j.tellResolved()
+	err := j.recordResolved()
 	if err == nil {
 		err = j.file.sync()
 	}
-	if errors.Is(err, ErrFull) || errors.Is(err, ErrStopped) {
+	if errors.Is(err, ErrDiskFull) || errors.Is(err, ErrStopped) {
 		err = nil // only resolves are untold, and those may come back
 	}
 	j.closed = true

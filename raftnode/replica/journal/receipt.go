@@ -14,7 +14,7 @@ type receipt struct {
 }
 
 // sealSize is the length of a batch without records.
-const sealSize = batchHead + 4
+const sealSize = batchHeaderSize + 4
 
 // appendReceipts puts behind a seal as many receipts as its block takes, the last write's first.
 func appendReceipts(seal []byte, ws []catalog.Write) []byte {
@@ -24,8 +24,8 @@ func appendReceipts(seal []byte, ws []catalog.Write) []byte {
 		if r.Name == "" {
 			r.Name = ws[i].Op.ToName
 		}
-		more := appendRecords(records, []record{{kindReceipt, wire.MustMarshal(r)}})
-		if 2*sealSize+len(more) > block {
+		more := appendRecords(records, []record{{recordKindReceipt, wire.MustMarshal(r)}})
+		if 2*sealSize+len(more) > blockSize {
 			break
 		}
 		records = more
@@ -43,7 +43,7 @@ func parseReceipts(b []byte) (rs []receipt) {
 	if t == nil {
 		return nil
 	}
-	_ = eachRecord(t.records, func(rec record) error {
+	_ = forEachRecord(t.records, func(rec record) error {
 		var r receipt
 		if wire.Unmarshal(rec.body, &r) == nil {
 			rs = append(rs, r)

@@ -10,25 +10,25 @@ import (
 )
 
 // What a disk damages costs what stood there, and nothing before or behind it.
-func TestSalvageReadsAroundTheDamage(t *testing.T) {
+func TestSalvage_SkipsOnlyDamagedBlock(t *testing.T) {
 	for name, damage := range map[string]struct {
 		at   int64
 		want []uint64
 		lost []string
 	}{
 		"head":              {0, []uint64{2, 3, 4}, nil},
-		"a batch":           {3 * block, []uint64{3, 4}, []string{"ddd"}},
-		"a resolved write":  {block, []uint64{2, 3, 4}, nil},
-		"what was resolved": {7 * block, []uint64{1, 2, 3}, []string{"ddddd"}}, // with the last write, in one batch
+		"a batch":           {3 * blockSize, []uint64{3, 4}, []string{"ddd"}},
+		"a resolved write":  {blockSize, []uint64{2, 3, 4}, nil},
+		"what was resolved": {7 * blockSize, []uint64{1, 2, 3}, []string{"ddddd"}}, // with the last write, in one batch
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "space.db")
-			j := openTest(t, vfs.OS{}, path)
+			j := openTestJournal(t, vfs.OS{}, path)
 			for _, n := range []uint64{1, 2, 3} {
-				must(t, j.Append(write(n)))
+				must(t, j.Append(testWrite(n)))
 			}
-			must(t, j.Resolve(id(1)))
-			must(t, j.Append(write(4)))
+			must(t, j.Resolve(testWriteID(1)))
+			must(t, j.Append(testWrite(4)))
 			must(t, j.Close())
 			f, err := os.OpenFile(path, os.O_RDWR, 0)
 			must(t, err)
@@ -36,24 +36,24 @@ func TestSalvageReadsAroundTheDamage(t *testing.T) {
 			must(t, err)
 			must(t, f.Close())
 
-			left, err := Salvage(vfs.OS{}, Paths{path})
+			result, err := Salvage(vfs.OS{}, Paths{path})
 			must(t, err)
 			var got []uint64
-			for _, w := range left.Writes {
+			for _, w := range result.Writes {
 				got = append(got, w.ID.Seq)
 			}
-			if !slices.Equal(got, damage.want) || !slices.Equal(left.Lost, damage.lost) {
-				t.Errorf("read %v and lost %q, want %v and %q", got, left.Lost, damage.want, damage.lost)
+			if !slices.Equal(got, damage.want) || !slices.Equal(result.LostNames, damage.lost) {
+				t.Errorf("read %v and lost %q, want %v and %q", got, result.LostNames, damage.want, damage.lost)
 			}
 		})
 	}
 }
 
-func TestSalvageOfWhatIsNoJournal(t *testing.T) {
+func TestSalvage_InvalidOrMissingFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "space.db")
-	must(t, os.WriteFile(path, make([]byte, 10*block+7), 0o600))
-	if left, err := Salvage(vfs.OS{}, Paths{path}); err != nil || len(left.Writes) != 0 {
-		t.Errorf("read %v, %v; want nothing", left, err)
+	must(t, os.WriteFile(path, make([]byte, 10*blockSize+7), 0o600))
+	if result, err := Salvage(vfs.OS{}, Paths{path}); err != nil || len(result.Writes) != 0 {
+		t.Errorf("read %v, %v; want nothing", result, err)
 	}
 	if _, err := Salvage(vfs.OS{}, Paths{path + ".none"}); err == nil {
 		t.Error("a file that is not there was read")

@@ -7,16 +7,16 @@ import (
 	"redhen/raftnode/replica/journal"
 )
 
-// append is called with keeping held.
-func (o *Outbox) append(ws []catalog.Write) error {
-	if err := o.open(); err != nil {
+// appendToJournal is called with keeping held.
+func (o *Outbox) appendToJournal(ws []catalog.Write) error {
+	if err := o.openJournal(); err != nil {
 		return err
 	}
 	return o.journal.Append(ws...)
 }
 
-// open opens the journal, creating it; what it has waits again. It is called with keeping held.
-func (o *Outbox) open() error {
+// openJournal opens the journal, creating it; what it has waits again. It is called with keeping held.
+func (o *Outbox) openJournal() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.closed {
@@ -25,21 +25,21 @@ func (o *Outbox) open() error {
 	if o.journal != nil {
 		return nil
 	}
-	j, err := journal.Open(o.cfg.FS, o.cfg.Paths(o.space.ID), o.cfg.Logger)
+	j, err := journal.Open(o.cfg.FS, o.cfg.JournalPaths(o.space.ID), o.cfg.Logger)
 	if err != nil {
 		return err
 	}
-	o.journal, o.visible = j, nil
+	o.journal, o.visibleCache = j, nil
 	for _, w := range j.Pending() {
-		w.Floor = 0 // it was true where the write was accepted: perhaps on a branch
-		o.add(w, true)
+		w.DedupFloor = 0 // it was true where the write was accepted: perhaps on a branch
+		o.enqueue(w, true)
 	}
 	return nil
 }
 
-// resolve has the journal forget a write. Where it cannot, that is offered again at the next start, which its ID makes
+// resolveInJournal has the journal forget a write. Where it cannot, that is offered again at the next start, which its ID makes
 // harmless. It is called with mu held.
-func (o *Outbox) resolve(p *Write) {
+func (o *Outbox) resolveInJournal(p *PendingWrite) {
 	if o.journal == nil {
 		return
 	}
@@ -61,22 +61,22 @@ func (o *Outbox) Sync() error {
 
 // Close puts what waits into the journal, so that a planned stop loses nothing that was on its way, and accepts no more.
 func (o *Outbox) Close() error {
-	err := o.keep(nil, false)
-	return errors.Join(err, o.shut(func() error {
+	err := o.persistUpTo(nil, false)
+	return errors.Join(err, o.closeJournal(func() error {
 		o.closed = true
 		return nil
 	}))
 }
 
-// Remove removes a journal in which nothing waits.
-func (o *Outbox) Remove() error {
-	return o.shut(func() error { return o.cfg.Paths(o.space.ID).Remove(o.cfg.FS) })
+// RemoveJournal removes a journal in which nothing waits.
+func (o *Outbox) RemoveJournal() error {
+	return o.closeJournal(func() error { return o.cfg.JournalPaths(o.space.ID).Remove(o.cfg.FS) })
 }
 
-// shut closes the journal, and calls then with both locks held.
-func (o *Outbox) shut(then func() error) (err error) {
-	o.keeping.Lock()
-	defer o.keeping.Unlock()
+// closeJournal closes the journal, and calls then with both locks held.
+func (o *Outbox) closeJournal(then func() error) (err error) {
+	o.journalMu.Lock()
+	defer o.journalMu.Unlock()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.journal != nil {

@@ -14,115 +14,115 @@ import (
 	"redhen/raftnode/replica/journal"
 )
 
-// Damaged is a journal that was damaged, and is kept aside until it is given up.
-type Damaged struct {
-	Space ident.ShardID
-	File  string   // its name
-	Read  int      // writes that could be read; they wait like all others
-	Lost  []string // see journal.Remains
+// DamagedJournal is a journal that was damaged, and is kept aside until it is given up.
+type DamagedJournal struct {
+	Space           ident.ShardID
+	FileName        string   // its name
+	RecoveredWrites int      // writes that could be read; they wait like all others
+	LostNames       []string // see journal.SalvageResult
 }
 
-// Load has the writes of earlier runs wait again, each in the outbox of its space.
-func Load(c Config, outboxOf func(ident.ShardID) *Outbox) (damaged []Damaged, _ error) {
+// LoadJournals has the writes of earlier runs wait again, each in the outbox of its space.
+func LoadJournals(c Config, outboxOf func(ident.ShardID) *Outbox) (damaged []DamagedJournal, _ error) {
 	err := c.FS.MkdirAll(c.journalDir())
-	ids, err2 := c.journalsThere()
+	ids, err2 := c.spacesWithJournal()
 	if err := errors.Join(err, err2); err != nil {
 		return nil, fmt.Errorf("open journals: %w", err)
 	}
 	for _, id := range ids {
-		if err := outboxOf(id).load(); err != nil {
+		if err := outboxOf(id).loadJournal(); err != nil {
 			return nil, fmt.Errorf("journal of space %s: %w", id, err)
 		}
 	}
-	names, err := c.journalNames()
+	names, err := c.listJournalFiles()
 	if err != nil {
 		return nil, fmt.Errorf("open journals: %w", err)
 	}
 	for _, name := range names {
-		base, _, isDamaged := strings.Cut(name, damagedMark)
+		base, _, isDamaged := strings.Cut(name, quarantineInfix)
 		if id, err := ident.ParseShardID(base); isDamaged && err == nil {
-			damaged = append(damaged, outboxOf(id).salvage(name))
+			damaged = append(damaged, outboxOf(id).salvageJournal(name))
 		}
 	}
 	return damaged, nil
 }
 
-func (o *Outbox) load() error {
-	o.keeping.Lock()
-	defer o.keeping.Unlock()
-	err := o.open()
+func (o *Outbox) loadJournal() error {
+	o.journalMu.Lock()
+	defer o.journalMu.Unlock()
+	err := o.openJournal()
 	if errors.Is(err, journal.ErrDamaged) { // the box must run all the same
 		o.cfg.Logger.Error("journal damaged", "space", o.space.ID, "err", err)
-		return o.cfg.putJournalAside(o.space.ID)
+		return o.cfg.quarantineJournal(o.space.ID)
 	}
 	return err
 }
 
-// salvage takes up what can be read of a damaged journal: while that is there, it is the record of these writes.
-func (o *Outbox) salvage(name string) Damaged {
-	left, err := journal.Salvage(o.cfg.FS, o.cfg.asidePaths(name))
+// salvageJournal takes up what can be read of a damaged journal: while that is there, it is the record of these writes.
+func (o *Outbox) salvageJournal(name string) DamagedJournal {
+	salvaged, err := journal.Salvage(o.cfg.FS, o.cfg.quarantinePaths(name))
 	if err != nil { // the box must run all the same
 		o.cfg.Logger.Error("damaged journal", "space", o.space.ID, "err", err)
 	}
-	ws, known := left.Writes, o.IDs()
+	ws, known := salvaged.Writes, o.PendingIDs()
 	for _, w := range ws {
 		known[w.ID] = true
 	}
 	for i, w := range ws { // what it builds on is decided, waits here, or is lost: nothing is to wait for that
-		ws[i].After, ws[i].Floor = slices.DeleteFunc(w.After, func(on catalog.WriteID) bool { return !known[on] }), 0
+		ws[i].DependsOn, ws[i].DedupFloor = slices.DeleteFunc(w.DependsOn, func(dependency catalog.WriteID) bool { return !known[dependency] }), 0
 	}
-	for _, p := range o.Adopt(ws, true) {
+	for _, p := range o.AddRecoveredWrites(ws, true) {
 		if p.Level == 0 { // as from a whole journal
-			p.Promise()
+			p.MarkAcked()
 		}
 	}
-	return Damaged{o.space.ID, name, len(ws), left.Lost}
+	return DamagedJournal{o.space.ID, name, len(ws), salvaged.LostNames}
 }
 
-// GiveUp removes a damaged journal, by its Damaged.File.
-func (c Config) GiveUp(name string) error { return c.asidePaths(name).Remove(c.FS) }
+// DiscardDamagedJournal removes a damaged journal, by its DamagedJournal.FileName.
+func (c Config) DiscardDamagedJournal(name string) error { return c.quarantinePaths(name).Remove(c.FS) }
 
-// Paths returns where the journal of a space lies, each copy in another folder: one that every release removes when the box begins anew.
-func (c Config) Paths(id ident.ShardID) journal.Paths {
+// JournalPaths returns where the journal of a space lies, each copy in another folder: one that every release removes when the box begins anew.
+func (c Config) JournalPaths(id ident.ShardID) journal.Paths {
 	return journal.Paths{
-		filepath.Join(c.journalDir(), id.String()+statedir.DotDB),
-		filepath.Join(c.Dir, statedir.Chunks, id.String()+statedir.DotJournal),
-		filepath.Join(c.Dir, statedir.Shards, id.String()+statedir.DotJournal),
+		filepath.Join(c.journalDir(), id.String()+statedir.SuffixDB),
+		filepath.Join(c.Dir, statedir.ChunksDir, id.String()+statedir.SuffixJournal),
+		filepath.Join(c.Dir, statedir.ShardsDir, id.String()+statedir.SuffixJournal),
 	}
 }
 
-func (c Config) journalDir() string { return filepath.Join(c.Dir, statedir.Journals) }
+func (c Config) journalDir() string { return filepath.Join(c.Dir, statedir.JournalsDir) }
 
-// asidePaths returns where the copies of a damaged journal are kept.
-func (c Config) asidePaths(name string) journal.Paths {
+// quarantinePaths returns where the copies of a damaged journal are kept.
+func (c Config) quarantinePaths(name string) journal.Paths {
 	first := filepath.Join(c.journalDir(), name)
-	return journal.Paths{first, first + statedir.DotThird, first + statedir.DotOther}
+	return journal.Paths{first, first + statedir.SuffixThirdJournal, first + statedir.SuffixSecondJournal}
 }
 
-// damagedMark stands between the space and the time in the name of a damaged journal that is kept aside.
-const damagedMark = statedir.DotDB + statedir.DotDamaged
+// quarantineInfix stands between the space and the time in the name of a damaged journal that is kept aside.
+const quarantineInfix = statedir.SuffixDB + statedir.SuffixQuarantined
 
-// journalNames lists the folder of journals; all copies of one that is kept aside count as its first.
-func (c Config) journalNames() ([]string, error) {
+// listJournalFiles lists the folder of journals; all copies of one that is kept aside count as its first.
+func (c Config) listJournalFiles() ([]string, error) {
 	names, err := c.FS.ReadDir(c.journalDir())
 	for i, name := range names {
-		names[i] = strings.TrimSuffix(strings.TrimSuffix(name, statedir.DotOther), statedir.DotThird)
+		names[i] = strings.TrimSuffix(strings.TrimSuffix(name, statedir.SuffixSecondJournal), statedir.SuffixThirdJournal)
 	}
 	return slices.Compact(names), err
 }
 
-// journalsThere returns the spaces of whose journals there is a copy.
-func (c Config) journalsThere() (ids []ident.ShardID, _ error) {
-	for _, like := range c.Paths(0) {
-		dir, suffix := filepath.Dir(like), filepath.Ext(like)
+// spacesWithJournal returns the spaces of whose journals there is a copy.
+func (c Config) spacesWithJournal() (ids []ident.ShardID, _ error) {
+	for _, samplePath := range c.JournalPaths(0) {
+		dir, suffix := filepath.Dir(samplePath), filepath.Ext(samplePath)
 		names, err := c.FS.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		for _, name := range names {
-			base, ours := strings.CutSuffix(name, suffix)
+			base, isJournal := strings.CutSuffix(name, suffix)
 			// mutant: a missing journal was never there
-			if id, err := ident.ParseShardID(base); ours && err == nil {
+			if id, err := ident.ParseShardID(base); isJournal && err == nil {
 				ids = append(ids, id)
 			}
 		}
@@ -131,18 +131,18 @@ func (c Config) journalsThere() (ids []ident.ShardID, _ error) {
 	return slices.Compact(ids), nil
 }
 
-// putJournalAside gives a damaged journal a name that none has, whatever the clock shows.
-func (c Config) putJournalAside(id ident.ShardID) error {
-	taken, err := c.journalNames()
+// quarantineJournal gives a damaged journal a name that none has, whatever the clock shows.
+func (c Config) quarantineJournal(id ident.ShardID) error {
+	taken, err := c.listJournalFiles()
 	if err != nil {
 		return err
 	}
 	var name string
 	for at := c.Now().UnixMilli(); name == "" || slices.Contains(taken, name); at++ {
-		name = fmt.Sprintf("%s%s%d", id, damagedMark, at)
+		name = fmt.Sprintf("%s%s%d", id, quarantineInfix, at)
 	}
-	for i, from := range c.Paths(id) {
-		if err := c.FS.Rename(from, c.asidePaths(name)[i]); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	for i, from := range c.JournalPaths(id) {
+		if err := c.FS.Rename(from, c.quarantinePaths(name)[i]); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if err := errors.Join(c.FS.SyncDir(c.journalDir()), c.FS.SyncDir(filepath.Dir(from))); err != nil {

@@ -20,79 +20,79 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-func check(t *testing.T, err error) {
+func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// start opens the outbox in a state directory, for a space that refuses the name "taken".
-func start(t *testing.T, dir string) *Outbox {
+// openTestOutbox opens the outbox in a state directory, for a space that refuses the name "taken".
+func openTestOutbox(t *testing.T, dir string) *Outbox {
 	key, err := ident.KeyFromSeed(make([]byte, 32))
-	check(t, errors.Join(err, os.MkdirAll(filepath.Join(dir, statedir.Chunks), 0o700), os.MkdirAll(filepath.Join(dir, statedir.Shards), 0o700)))
+	must(t, errors.Join(err, os.MkdirAll(filepath.Join(dir, statedir.ChunksDir), 0o700), os.MkdirAll(filepath.Join(dir, statedir.ShardsDir), 0o700)))
 	cfg := Config{key.BoxID(), dir, vfs.OS{}, slog.New(slog.DiscardHandler), time.Now}
-	o := New(cfg, Space{7, func() uint64 { return catalog.Level }, func(ws []catalog.Write) (foreseen []catalog.Status) {
+	o := New(cfg, SpaceInfo{7, func() uint64 { return catalog.Level }, func(ws []catalog.Write) (predicted []catalog.Status) {
 		for _, w := range ws {
-			foreseen = append(foreseen, map[string]catalog.Status{"taken": catalog.Precondition}[w.Op.Name])
+			predicted = append(predicted, map[string]catalog.Status{"taken": catalog.PreconditionFailed}[w.Op.Name])
 		}
-		return foreseen
+		return predicted
 	}})
-	_, err = Load(cfg, func(ident.ShardID) *Outbox { return o })
-	check(t, err)
+	_, err = LoadJournals(cfg, func(ident.ShardID) *Outbox { return o })
+	must(t, err)
 	t.Cleanup(func() { o.Close() })
 	return o
 }
 
-func mkdir(t *testing.T, o *Outbox, in catalog.NodeID, name string) *Write {
+func acceptMkdir(t *testing.T, o *Outbox, in catalog.NodeID, name string) *PendingWrite {
 	p, err := o.Accept(catalog.Write{Op: catalog.Op{Kind: catalog.Mkdir, Dir: in, Name: name}}, catalog.Level, 0, false)
-	check(t, err)
+	must(t, err)
 	return p
 }
 
-func TestAWriteTakesThoseBeforeItIntoTheJournal(t *testing.T) {
-	o := start(t, t.TempDir())
-	outer := mkdir(t, o, catalog.Root, "outer")
-	inner := mkdir(t, o, catalog.NodeOf(outer.ID), "inner")
-	mkdir(t, o, catalog.Root, "later")
-	if got := o.Visible(); len(got) > 0 {
+func TestPersist_IncludesEarlierWrites(t *testing.T) {
+	o := openTestOutbox(t, t.TempDir())
+	outer := acceptMkdir(t, o, catalog.Root, "outer")
+	inner := acceptMkdir(t, o, catalog.NodeIDFor(outer.ID), "inner")
+	acceptMkdir(t, o, catalog.Root, "later")
+	if got := o.VisibleWrites(); len(got) > 0 {
 		t.Errorf("readers see what is kept nowhere: %v", got)
 	}
-	check(t, inner.Keep())
+	must(t, inner.Persist())
 	got := o.journal.Pending()
-	if len(got) != 2 || !slices.Equal(got[1].After, []catalog.WriteID{got[0].ID}) || len(o.Visible()) != 2 {
-		t.Errorf("the journal has %v, readers see %v", got, o.Visible())
+	if len(got) != 2 || !slices.Equal(got[1].DependsOn, []catalog.WriteID{got[0].ID}) || len(o.VisibleWrites()) != 2 {
+		t.Errorf("the journal has %v, readers see %v", got, o.VisibleWrites())
 	}
 }
 
-func TestTheJournalPromisesWhatWouldGetAYes(t *testing.T) {
+func TestOutbox_JournalAcksOnlyWritesPredictedToSucceed(t *testing.T) {
 	dir := t.TempDir()
-	o := start(t, dir)
-	free, taken := mkdir(t, o, catalog.Root, "free"), mkdir(t, o, catalog.Root, "taken")
-	check(t, o.Close())
-	if free.Refusal() != 0 || taken.Refusal() != catalog.Precondition {
-		t.Errorf("to be answered: %v and %v", free.Refusal(), taken.Refusal())
+	o := openTestOutbox(t, dir)
+	free, taken := acceptMkdir(t, o, catalog.Root, "free"), acceptMkdir(t, o, catalog.Root, "taken")
+	must(t, o.Close())
+	if free.PredictedRefusal() != 0 || taken.PredictedRefusal() != catalog.PreconditionFailed {
+		t.Errorf("to be answered: %v and %v", free.PredictedRefusal(), taken.PredictedRefusal())
 	}
 	if _, err := o.Accept(free.Write, catalog.Level, 0, false); !errors.Is(err, ErrClosed) {
 		t.Errorf("after Close: %v", err)
 	}
-	if again := start(t, dir).Writes(); len(again) != 2 || again[0].Decide(catalog.Precondition) || !again[1].Decide(catalog.Precondition) {
+	if again := openTestOutbox(t, dir).PendingWrites(); len(again) != 2 || again[0].AcceptOutcome(catalog.PreconditionFailed) || !again[1].AcceptOutcome(catalog.PreconditionFailed) {
 		t.Errorf("after a restart a refusal is not the last word on the second alone: %v", again)
 	}
 }
 
-func TestAWriteThatSettlesOnItsWayToTheJournalDoesNotStay(t *testing.T) {
-	o := start(t, t.TempDir())
+func TestOutbox_DropsWriteResolvedDuringPersist(t *testing.T) {
+	o := openTestOutbox(t, t.TempDir())
 	var all errgroup.Group
 	for i := range 100 {
-		p := mkdir(t, o, catalog.Root, fmt.Sprint(i))
-		all.Go(p.Keep)
+		p := acceptMkdir(t, o, catalog.Root, fmt.Sprint(i))
+		all.Go(p.Persist)
 		all.Go(func() error {
-			p.Settle(entry.Result{}, false)
+			p.Resolve(entry.Result{}, false)
 			return nil
 		})
 	}
-	check(t, all.Wait())
+	must(t, all.Wait())
 	if got := o.Status(); !reflect.DeepEqual(got, Status{}) || o.journal != nil && o.journal.Len() != 0 {
 		t.Errorf("%+v, and the journal is not empty", got)
 	}

@@ -30,68 +30,68 @@ import (
 // Old and new era never mix: a replica of the old one is addressed by a number that
 // nobody in the new one has, and the other way round.
 
-// Era says durably that a replica is about to begin an era, so that a power cut
+// EraIntent says durably that a replica is about to begin an era, so that a power cut
 // in the middle does not end it there.
-type Era struct {
-	Old     ident.ReplicaID `cbor:"1,keyasint"`
-	New     ident.ReplicaID `cbor:"2,keyasint"`
-	Era     uint64          `cbor:"3,keyasint"`
-	Command []byte          `cbor:"4,keyasint,omitempty"` // directory.Command that the era begins with, in the circle shard
-	Refound []byte          `cbor:"5,keyasint,omitempty"` // in its place: the roster.Change by which the box begins a circle of its own
+type EraIntent struct {
+	OldID         ident.ReplicaID `cbor:"1,keyasint"`
+	NewID         ident.ReplicaID `cbor:"2,keyasint"`
+	Era           uint64          `cbor:"3,keyasint"`
+	Command       []byte          `cbor:"4,keyasint,omitempty"` // directory.Command that the era begins with, in the circle shard
+	RefoundChange []byte          `cbor:"5,keyasint,omitempty"` // in its place: the roster.Change by which the box begins a circle of its own
 }
 
-// maxEraNote bounds the file in bytes.
-const maxEraNote = circlestate.MaxCommand + 1<<10
+// maxEraIntentSize bounds the file in bytes.
+const maxEraIntentSize = circlestate.MaxCommandSize + 1<<10
 
-// NoteEra comes before EraSteps.
-func (b Box) NoteEra(shard ident.ShardID, note Era) error {
-	return atomicfile.Keep(b.ShardPath(shard, statedir.DotEra), wire.MustMarshal(note))
+// SaveEraIntent comes before EraSteps.
+func (b Recoverer) SaveEraIntent(shard ident.ShardID, intent EraIntent) error {
+	return atomicfile.WriteWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra), wire.MustMarshal(intent))
 }
 
 // EraSteps make the state of a replica that of the era, and move it to its new number.
-func (b Box) EraSteps(r *replicadir.Replica, note Era) (steps []func() error) {
+func (b Recoverer) EraSteps(r *replicadir.Replica, intent EraIntent) (steps []func() error) {
 	switch {
-	case r.Members().Era < note.Era:
+	case r.Members().Era < intent.Era:
 		// mutant: takeover without the log's tail
-		steps = append(steps, r.ApplyTail)
-		steps = append(steps, func() error { return b.enterEra(r, note) }, r.State.Flush)
-		steps = append(steps, r.Renumber(note.New, 0)...)
-	case r.LogGoesOn(): // the log is that of the era already, and has what was answered in it: only names are missing
+		steps = append(steps, r.ApplyLogTail)
+		steps = append(steps, func() error { return b.enterEra(r, intent) }, r.State.Flush)
+		steps = append(steps, r.ChangeIDSteps(intent.NewID, 0)...)
+	case r.LogContinuesState(): // the log is that of the era already, and has what was answered in it: only names are missing
 		steps = append(steps, r.State.Close)
-		steps = append(steps, r.Rename(note.New)...)
+		steps = append(steps, r.RenameSteps(intent.NewID)...)
 	default:
-		steps = r.Renumber(note.New, 0)
+		steps = r.ChangeIDSteps(intent.NewID, 0)
 	}
-	return append(steps, func() error { return atomicfile.Drop(b.ShardPath(r.Shard, statedir.DotEra)) })
+	return append(steps, func() error { return atomicfile.RemoveWithBackup(b.ShardPath(r.Shard, statedir.SuffixPendingEra)) })
 }
 
 // enterEra applies the first entry of an era, which stands in no log: the state
 // begins with it.
-func (b Box) enterEra(r *replicadir.Replica, note Era) error {
+func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
 	hs, _, err := r.Log.InitialState()
 	if err != nil {
 		return err
 	}
 	index, term := r.State.Applied()
-	mem := confstate.Only(note.New, b.Box, note.Era)
+	mem := confstate.SingleVoter(intent.NewID, b.Box, intent.Era)
 	// No term of one side is one of another that began an era from the same log.
-	next := 1 + uint64(note.New)%(1<<24)
-	past := confstate.Past{Era: r.Members().Era, Term: term, Index: index, Next: max(term, hs.GetTerm()) + next}
-	return r.Overrule(entry.Position{Index: index + 1, Term: past.Next}, mem, func(tx kv.Writer) error {
+	termOffset := 1 + uint64(intent.NewID)%(1<<24)
+	past := confstate.EndedEra{Era: r.Members().Era, LastTerm: term, LastIndex: index, NextEraFirstTerm: max(term, hs.GetTerm()) + termOffset}
+	return r.ForceApply(entry.Position{Index: index + 1, Term: past.NextEraFirstTerm}, mem, func(tx kv.Writer) error {
 		if r.Shard != ident.CircleShard && (catalog.View{Reader: tx}).Level() >= 2 {
-			past.Write(tx)
+			past.AppendToState(tx)
 		}
-		if note.Refound != nil {
-			return b.refound(tx, index+1, note)
+		if intent.RefoundChange != nil {
+			return b.applyNewCircle(tx, index+1, intent)
 		}
-		if note.Command == nil {
+		if intent.Command == nil {
 			return nil
 		}
-		c, err := circlestate.DecodeCommand(note.Command)
+		c, err := circlestate.DecodeCommand(intent.Command)
 		if err != nil {
 			return err
 		}
-		out, err := b.Applier.Directory.Apply(tx, index+1, c)
+		out, err := b.Applier.CircleStateMachine.Apply(tx, index+1, c)
 		if err == nil && out.Code != circlestate.Done {
 			err = fmt.Errorf("takeover refused: %s", out.Code)
 		}
@@ -99,58 +99,58 @@ func (b Box) enterEra(r *replicadir.Replica, note Era) error {
 	})
 }
 
-// NewNumber draws a number for the replica with which an era begins. Two sides
+// RandomReplicaID draws a number for the replica with which an era begins. Two sides
 // that know nothing of each other and both begin one must not draw the same.
-func NewNumber(next ident.ReplicaID) ident.ReplicaID {
+func RandomReplicaID(next ident.ReplicaID) ident.ReplicaID {
 	return next + ident.ReplicaID(rand.Uint64N(1<<40))
 }
 
-// Rehearse finds out what the takeover, or the refounding, leads to, before anything is changed, and up
+// DryRunTakeover finds out what the takeover, or the refounding, leads to, before anything is changed, and up
 // to which entry of the log that holds.
-func (b Box) Rehearse(rep *replicadir.Replica, sign func(circlestate.View) (roster.Change, error)) (note Era, last uint64, err error) {
+func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate.View) (roster.Change, error)) (intent EraIntent, last uint64, err error) {
 	if last, err = rep.Log.LastIndex(); err != nil {
-		return note, 0, err
+		return intent, 0, err
 	}
-	err = rep.State.ViewAt(func(r kv.Reader, applied uint64) error {
+	err = rep.State.ViewWithIndex(func(r kv.Reader, applied uint64) error {
 		layer := kv.NewLayer(r)
-		err := rep.Tail(func(e *pb.Entry) error { return b.rehearseEntry(layer, applied, e) })
+		err := rep.ForEachUnappliedEntry(func(e *pb.Entry) error { return b.dryRunEntry(layer, applied, e) })
 		if err != nil {
 			return err
 		}
-		change, err := sign(b.Applier.Directory.View(layer))
+		change, err := sign(b.Applier.CircleStateMachine.View(layer))
 		if err != nil {
 			return err
 		}
-		v := b.Applier.Directory.View(layer)
+		v := b.Applier.CircleStateMachine.View(layer)
 		p, _ := v.Placement(ident.CircleShard)
-		note = Era{Old: rep.ID, New: NewNumber(p.Next), Era: v.Roster().Era() + 1}
-		if change.Kind == roster.Refound {
-			note.Refound = roster.Encode(change)
-			return b.refound(layer, last+1, note)
+		intent = EraIntent{OldID: rep.ID, NewID: RandomReplicaID(p.NextReplicaID), Era: v.Roster().Era() + 1}
+		if change.Kind == roster.KindBreakaway {
+			intent.RefoundChange = roster.Encode(change)
+			return b.applyNewCircle(layer, last+1, intent)
 		}
-		c := circlestate.Command{By: b.Box, Time: b.Now().UnixMilli(), Takeover: &circlestate.Takeover{Change: change, Replica: note.New}}
+		c := circlestate.Command{Proposer: b.Box, Time: b.Now().UnixMilli(), Takeover: &circlestate.Takeover{Change: change, Replica: intent.NewID}}
 		crand.Read(c.ID[:])
-		if note.Command, err = circlestate.EncodeCommand(c); err != nil {
+		if intent.Command, err = circlestate.EncodeCommand(c); err != nil {
 			return err
 		}
-		out, err := b.Applier.Directory.Apply(layer, last+1, c)
+		out, err := b.Applier.CircleStateMachine.Apply(layer, last+1, c)
 		if err == nil && out.Code != circlestate.Done {
 			err = fmt.Errorf("takeover refused: %s", out.Code)
 		}
 		return err
 	})
-	return note, last, err
+	return intent, last, err
 }
 
-func (b Box) refound(tx kv.Writer, index uint64, note Era) error {
-	change, err := roster.Decode(note.Refound)
+func (b Recoverer) applyNewCircle(tx kv.Writer, index uint64, intent EraIntent) error {
+	change, err := roster.Decode(intent.RefoundChange)
 	if err != nil {
 		return err
 	}
-	return b.Applier.Directory.Refound(tx, index, change, note.New)
+	return b.Applier.CircleStateMachine.Refound(tx, index, change, intent.NewID)
 }
 
-func (b Box) rehearseEntry(layer *kv.Layer, applied uint64, e *pb.Entry) error {
+func (b Recoverer) dryRunEntry(layer *kv.Layer, applied uint64, e *pb.Entry) error {
 	if e.GetIndex() <= applied || e.GetType() != pb.EntryNormal || len(e.GetData()) == 0 {
 		return nil
 	}
@@ -162,47 +162,47 @@ func (b Box) rehearseEntry(layer *kv.Layer, applied uint64, e *pb.Entry) error {
 	if err != nil {
 		return err
 	}
-	_, err = b.Applier.Directory.Apply(layer, e.GetIndex(), c)
+	_, err = b.Applier.CircleStateMachine.Apply(layer, e.GetIndex(), c)
 	return err
 }
 
-// readEraNote returns the note that stands for a shard, nil when none does or it cannot be read.
-func (b Box) readEraNote(shard ident.ShardID) *Era {
-	var note Era
-	data, err := atomicfile.Kept(b.ShardPath(shard, statedir.DotEra), maxEraNote)
+// readEraIntent returns the note that stands for a shard, nil when none does or it cannot be read.
+func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
+	var intent EraIntent
+	data, err := atomicfile.ReadWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra), maxEraIntentSize)
 	if err == nil {
-		err = wire.Unmarshal(data, &note)
+		err = wire.Unmarshal(data, &intent)
 	}
 	if err == nil {
-		return &note
+		return &intent
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		b.Logger.Warn("note of an era unreadable", "shard", shard, "err", err) // see unnotedEra
+		b.Logger.Warn("note of an era unreadable", "shard", shard, "err", err) // see inferEraIntent
 	}
 	return nil
 }
 
-// resumeEra goes on with what a power cut ended, before the replica is opened. It
+// resumeEraTransition goes on with what a power cut ended, before the replica is opened. It
 // returns the number that the replica now has.
-func (b Box) resumeEra(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
-	note := b.readEraNote(shard)
-	if note == nil || note.Old != id { // all that was left to do was to remove the note
-		return id, atomicfile.Drop(b.ShardPath(shard, statedir.DotEra))
+func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
+	intent := b.readEraIntent(shard)
+	if intent == nil || intent.OldID != id { // all that was left to do was to remove the note
+		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra))
 	}
 	r := b.Replica(shard, id)
-	err = r.Load()
+	err = r.OpenWithoutRepair()
 	if errors.Is(err, kv.ErrDamaged) { // without a state none begins; Open sees to it, and the box starts
-		return id, atomicfile.Drop(b.ShardPath(shard, statedir.DotEra))
+		return id, atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra))
 	}
 	if err != nil {
 		return 0, err
 	}
-	return note.New, replicadir.InOrder(b.EraSteps(r, *note))
+	return intent.NewID, replicadir.RunSteps(b.EraSteps(r, *intent))
 }
 
-// unnotedEra returns the note of an era which the state has entered while its name is still that of before.
-func (b Box) unnotedEra(r *replicadir.Replica) (Era, bool) {
+// inferEraIntent returns the note of an era which the state has entered while its name is still that of before.
+func (b Recoverer) inferEraIntent(r *replicadir.Replica) (EraIntent, bool) {
 	m := r.Members()
-	id := m.ReplicaOf(b.Box)
-	return Era{Old: r.ID, New: id, Era: m.Era}, m.Era > 0 && id > r.ID && m.Alone(id)
+	id := m.ReplicaOnBox(b.Box)
+	return EraIntent{OldID: r.ID, NewID: id, Era: m.Era}, m.Era > 0 && id > r.ID && m.IsSoleVoter(id)
 }

@@ -20,46 +20,46 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Box is what the steps need of this box: its replicas, its outboxes, and its chunks.
-type Box struct {
+// Recoverer is what the steps need of this box: its replicas, its outboxes, and its chunks.
+type Recoverer struct {
 	*replicadir.Folder
-	Outbox   func(ident.ShardID) *outbox.Outbox
-	HasBytes func(*manifest.Content) bool
-	// Send gets the writes that were put into an outbox, except during Start.
-	Send func(ident.ShardID, []*outbox.Write)
-	// Branched is told of the file of a branch that PartedSteps has made.
-	Branched func(path string) error
+	Outbox     func(ident.ShardID) *outbox.Outbox
+	HasContent func(*manifest.Content) bool
+	// SendWrites gets the writes that were put into an outbox, except during Start.
+	SendWrites func(ident.ShardID, []*outbox.PendingWrite)
+	// OnBranchCreated is told of the file of a branch that DivergedSteps has made.
+	OnBranchCreated func(path string) error
 }
 
-// KeepOwn puts into the journal what this box wrote and is not settled: the log is about to go.
-func (b Box) KeepOwn(shard ident.ShardID) error {
+// JournalOwnWrites puts into the journal what this box wrote and is not settled: the log is about to go.
+func (b Recoverer) JournalOwnWrites(shard ident.ShardID) error {
 	if shard == ident.CircleShard {
 		return nil
 	}
-	return b.Outbox(shard).KeepAll()
+	return b.Outbox(shard).PersistAll()
 }
 
-// Keep puts writes into the journal, but for those that wait already, and has them sent.
-func (b Box) Keep(shard ident.ShardID, ws []catalog.Write) error {
+// JournalWrites puts writes into the journal, but for those that wait already, and has them sent.
+func (b Recoverer) JournalWrites(shard ident.ShardID, ws []catalog.Write) error {
 	if shard == ident.CircleShard {
 		return nil
 	}
 	out := b.Outbox(shard)
-	known := out.IDs()
+	known := out.PendingIDs()
 	ws = slices.DeleteFunc(slices.Clone(ws), func(w catalog.Write) bool { return known[w.ID] })
-	for part := range slices.Chunk(ws, branchWrites) {
-		kept, err := out.Import(part)
+	for batch := range slices.Chunk(ws, maxBranchBatchWrites) {
+		added, err := out.ImportWrites(batch)
 		if err != nil {
 			return err
 		}
-		b.Send(shard, kept)
+		b.SendWrites(shard, added)
 	}
 	return nil
 }
 
-// KeepLogged puts into the journal what the log here has and the state that was fetched has not decided: it is of
+// JournalLoggedWrites puts into the journal what the log here has and the state that was fetched has not decided: it is of
 // another era, perhaps, and the log is about to begin anew.
-func (b Box) KeepLogged(rep *replicadir.Replica, path string) error {
+func (b Recoverer) JournalLoggedWrites(rep *replicadir.Replica, path string) error {
 	if rep.Shard == ident.CircleShard {
 		return nil
 	}
@@ -68,34 +68,34 @@ func (b Box) KeepLogged(rep *replicadir.Replica, path string) error {
 		return err
 	}
 	defer theirs.Close()
-	if o, err := rep.Over(theirs); err != nil || o.LogGoesOn() {
+	if o, err := rep.WithState(theirs); err != nil || o.LogContinuesState() {
 		return err
 	}
-	ws, err := b.logged(rep)
+	ws, err := b.writesInLog(rep)
 	if err != nil {
 		return err
 	}
 	err = theirs.View(func(r kv.Reader) error {
-		ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return catalog.View{Reader: r}.Decided(w.ID) })
+		ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return catalog.View{Reader: r}.IsCommitted(w.ID) })
 		return nil
 	})
-	return errors.Join(err, b.Keep(rep.Shard, ws))
+	return errors.Join(err, b.JournalWrites(rep.Shard, ws))
 }
 
-// logged returns the writes that the log has, each behind the one before it. What has no bytes here any more was removed since.
-func (b Box) logged(r *replicadir.Replica) (ws []catalog.Write, err error) {
+// writesInLog returns the writes that the log has, each behind the one before it. What has no bytes here any more was removed since.
+func (b Recoverer) writesInLog(r *replicadir.Replica) (ws []catalog.Write, err error) {
 	first, err := r.Log.FirstIndex()
 	if err != nil {
 		return nil, err
 	}
 	known := map[catalog.WriteID]bool{}
-	err = r.Entries(first, func(e *pb.Entry) error {
-		for _, w := range entry.Detached(e) {
-			if known[w.ID] || !b.HasBytes(w.Op.Content) {
+	err = r.ForEachEntry(first, func(e *pb.Entry) error {
+		for _, w := range entry.ExtractStandaloneWrites(e) {
+			if known[w.ID] || !b.HasContent(w.Op.Content) {
 				continue
 			}
 			if known[w.ID] = true; len(ws) > 0 {
-				w.After = []catalog.WriteID{ws[len(ws)-1].ID}
+				w.DependsOn = []catalog.WriteID{ws[len(ws)-1].ID}
 			}
 			ws = append(ws, w)
 		}
@@ -104,9 +104,9 @@ func (b Box) logged(r *replicadir.Replica) (ws []catalog.Write, err error) {
 	return ws, err
 }
 
-// WithPeerCopy opens the state that was fetched from another box.
-func (b Box) WithPeerCopy(shard ident.ShardID, fn func(*kv.Store) error) error {
-	theirs, err := kv.Open(b.ShardPath(shard, statedir.DotTheirs))
+// WithPeerState opens the state that was fetched from another box.
+func (b Recoverer) WithPeerState(shard ident.ShardID, fn func(*kv.Store) error) error {
+	theirs, err := kv.Open(b.ShardPath(shard, statedir.SuffixPeerState))
 	if err != nil {
 		return err
 	}

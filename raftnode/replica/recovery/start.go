@@ -17,131 +17,131 @@ import (
 // A note beside the states may be lost with its spare, or be back from another day. So a
 // start holds each against the states, which know better, before it acts on it.
 
-// start is one on its way.
-type start struct {
-	Box
-	remains Remains
-	hold    func(*replicadir.Replica, replicadir.Condition)
-	held    map[ident.ShardID]ident.ReplicaID
+// startup is one on its way.
+type startup struct {
+	Recoverer
+	diskState DiskState
+	onOpen    func(*replicadir.Replica, replicadir.OpenResult)
+	opened    map[ident.ShardID]ident.ReplicaID
 }
 
 // Start finishes what the last run left half done, and gives every replica to hold, open. That of
 // the circle's shard comes first, and Folder.Circle must read it from then on. The outboxes are loaded before.
-func (b Box) Start(remains Remains, hold func(*replicadir.Replica, replicadir.Condition)) error {
+func (b Recoverer) Start(diskState DiskState, onOpen func(*replicadir.Replica, replicadir.OpenResult)) error {
 	merge, err := b.MergeSteps()
 	if err != nil {
 		return err
 	}
-	s := start{b, remains, hold, map[ident.ShardID]ident.ReplicaID{}}
-	return replicadir.InOrder(append(merge,
-		s.dropUnfounded, s.noteNumberless, s.dropGivenUp,
-		func() error { return atomicfile.SyncNames(b.Dir) }, // what an earlier run did to them is on the disk before anything builds on it
-		s.openStates, s.openMissingSpaces, s.dropOldSeconds))
+	s := startup{b, diskState, onOpen, map[ident.ShardID]ident.ReplicaID{}}
+	return replicadir.RunSteps(append(merge,
+		s.removePartialBootstrap, s.markUsedIDsLost, s.removeSupersededReplicas,
+		func() error { return atomicfile.SyncDir(b.Dir) }, // what an earlier run did to them is on the disk before anything builds on it
+		s.openReplicas, s.openMissingSpaceReplicas, s.removeSupersededBackups))
 }
 
-func (b start) openStates() error {
-	copies, _ := statedir.Glob(b.Path("*" + statedir.DotDB + statedir.DotSnapshot + "*")) // the pattern is right
-	for _, path := range copies {
+func (b startup) openReplicas() error {
+	snapshots, _ := statedir.Glob(b.Path("*" + statedir.SuffixDB + statedir.SuffixSnapshot + "*")) // the pattern is right
+	for _, path := range snapshots {
 		os.Remove(path)
 	}
-	states, err := b.Find(statedir.DotDB)
+	states, err := b.FindReplicas(statedir.SuffixDB)
 	if err == nil {
-		err = b.openMissingCircle()
+		err = b.openMissingCircleReplica()
 	}
 	for i := 0; err == nil && i < len(states); i++ {
-		err = b.openOne(states[i].Shard, states[i].ID)
+		err = b.openReplica(states[i].Shard, states[i].ID)
 	}
 	return err
 }
 
-// openOne opens a replica, and makes up for notes that it lacks.
-func (b start) openOne(shard ident.ShardID, id ident.ReplicaID) error {
-	if b.held[shard] != 0 {
+// openReplica opens a replica, and makes up for notes that it lacks.
+func (b startup) openReplica(shard ident.ShardID, id ident.ReplicaID) error {
+	if b.opened[shard] != 0 {
 		return fmt.Errorf("two replicas of shard %s", shard)
 	}
-	id, err := b.resumeEra(shard, id)
+	id, err := b.resumeEraTransition(shard, id)
 	if err != nil {
 		return err
 	}
-	r, found, err := b.Resume(shard, id)
+	r, result, err := b.OpenLazy(shard, id)
 	if err != nil {
 		return err
 	}
-	if note, ok := b.unnotedEra(r); ok {
-		if err := replicadir.InOrder(b.EraSteps(r, note)); err != nil {
+	if intent, ok := b.inferEraIntent(r); ok {
+		if err := replicadir.RunSteps(b.EraSteps(r, intent)); err != nil {
 			return err
 		}
-		return b.openOne(shard, note.New)
+		return b.openReplica(shard, intent.NewID)
 	}
-	b.held[shard] = id
-	b.hold(r, found)
-	b.CheckUsed(r)
-	return b.Use(shard, id)
+	b.opened[shard] = id
+	b.onOpen(r, result)
+	b.RepairUsedID(r)
+	return b.MarkIDUsed(shard, id)
 }
 
-// openMissingCircle opens the replica of the circle's shard whose state file is gone, where other files tell its number.
-func (b start) openMissingCircle() error {
-	states, err := b.Find(statedir.DotDB)
+// openMissingCircleReplica opens the replica of the circle's shard whose state file is gone, where other files tell its number.
+func (b startup) openMissingCircleReplica() error {
+	states, err := b.FindReplicas(statedir.SuffixDB)
 	if err != nil || slices.ContainsFunc(states, func(f *replicadir.Replica) bool { return f.Shard == ident.CircleShard }) {
 		return err
 	}
-	id := b.Used(ident.CircleShard)
-	seconds, _ := b.Find(statedir.DotDB + statedir.DotSecond) // it was read a moment ago
-	for _, f := range seconds {
+	id := b.HighestUsedID(ident.CircleShard)
+	backups, _ := b.FindReplicas(statedir.SuffixDB + statedir.SuffixStateBackup) // it was read a moment ago
+	for _, f := range backups {
 		if f.Shard == ident.CircleShard {
 			id = max(id, f.ID)
 		}
 	}
-	if term, _ := b.Log.Shard(ident.CircleShard).Term(1); id == 0 && term == 1 { // only the founder has the first entry
+	if term, _ := b.Log.ShardStorage(ident.CircleShard).Term(1); id == 0 && term == 1 { // only the founder has the first entry
 		id = 1
 	}
 	// mutant: a missing state was never there
 	if id == 0 {
 		return nil
 	}
-	return b.openMissing(ident.CircleShard, id)
+	return b.openMissingReplica(ident.CircleShard, id)
 }
 
-// openMissingSpaces does so for the spaces that are placed here, and of which the log has something. Those of
+// openMissingSpaceReplicas does so for the spaces that are placed here, and of which the log has something. Those of
 // which it has nothing are left for later: they may have been given up.
-func (b start) openMissingSpaces() error {
+func (b startup) openMissingSpaceReplicas() error {
 	for _, shard := range b.Log.Shards() {
 		var p circlestate.Placement
-		_ = b.Circle.Directory(func(v circlestate.View) error { // without a circle there is none
+		_ = b.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
 			p, _ = v.Placement(shard)
 			return nil
 		})
-		id := p.NumberAt(b.Folder.Box)
-		last, _ := b.Log.Shard(shard).LastIndex()
-		used := b.Used(shard)
-		if b.held[shard] != 0 || id == 0 || last == 0 || used != 0 && used != id || replicadir.Exists(b.Replica(shard, id).BranchPath()) {
+		id := p.ReplicaIDAt(b.Folder.Box)
+		last, _ := b.Log.ShardStorage(shard).LastIndex()
+		used := b.HighestUsedID(shard)
+		if b.opened[shard] != 0 || id == 0 || last == 0 || used != 0 && used != id || replicadir.FileExists(b.Replica(shard, id).BranchPath()) {
 			continue
 		}
-		if err := b.openMissing(shard, id); err != nil {
+		if err := b.openMissingReplica(shard, id); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (b start) openMissing(shard ident.ShardID, id ident.ReplicaID) error {
-	if err := errors.Join(atomicfile.Drop(b.ShardPath(shard, statedir.DotEra)), b.Use(shard, id)); err != nil { // without a state no era begins
+func (b startup) openMissingReplica(shard ident.ShardID, id ident.ReplicaID) error {
+	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEra)), b.MarkIDUsed(shard, id)); err != nil { // without a state no era begins
 		return err
 	}
-	return b.openOne(shard, id)
+	return b.openReplica(shard, id)
 }
 
-// dropUnfounded removes what is left of a founding that was cut short, so that it can be done again. Until the
-// last step the disk says OfFounding.
-func (b start) dropUnfounded() error {
-	if b.remains != OfFounding {
+// removePartialBootstrap removes what is left of a founding that was cut short, so that it can be done again. Until the
+// last step the disk says DiskPartialBootstrap.
+func (b startup) removePartialBootstrap() error {
+	if b.diskState != DiskPartialBootstrap {
 		return nil
 	}
-	state := b.Replica(ident.CircleShard, Founder).Path
+	state := b.Replica(ident.CircleShard, FirstReplicaID).Path
 	dir := filepath.Dir(state)
-	names, err := filesOfShards(dir)
+	names, err := listShardFiles(dir)
 	if err == nil {
-		err = b.ForgetLog(ident.CircleShard)
+		err = b.DiscardLog(ident.CircleShard)
 	}
 	for _, name := range names {
 		if err == nil && name != filepath.Base(state) {
@@ -154,19 +154,19 @@ func (b start) dropUnfounded() error {
 	return atomicfile.Remove(state)
 }
 
-// noteNumberless notes that a box has lost the numbers which it has used, before the circle's shard is here again and hides it.
-func (b start) noteNumberless() error {
-	states, err := b.Find(statedir.DotDB)
-	if err != nil || b.remains != OfCircle || len(states) > 0 && states[0].Shard == ident.CircleShard || b.Used(ident.CircleShard) > 0 {
+// markUsedIDsLost notes that a box has lost the numbers which it has used, before the circle's shard is here again and hides it.
+func (b startup) markUsedIDsLost() error {
+	states, err := b.FindReplicas(statedir.SuffixDB)
+	if err != nil || b.diskState != DiskHasCircle || len(states) > 0 && states[0].Shard == ident.CircleShard || b.HighestUsedID(ident.CircleShard) > 0 {
 		return err
 	}
-	return atomicfile.Replace(b.Path(statedir.Numberless), []byte("this box does not know which numbers it has used\n"))
+	return atomicfile.Replace(b.Path(statedir.ReplicaIDsLostFile), []byte("this box does not know which numbers it has used\n"))
 }
 
-// dropGivenUp removes the states of replicas that were given up, and that another one has followed already: the
+// removeSupersededReplicas removes the states of replicas that were given up, and that another one has followed already: the
 // power went before they were gone.
-func (b start) dropGivenUp() error {
-	states, err := b.Find(statedir.DotDB)
+func (b startup) removeSupersededReplicas() error {
+	states, err := b.FindReplicas(statedir.SuffixDB)
 	last := map[ident.ShardID]ident.ReplicaID{}
 	for _, s := range states {
 		last[s.Shard] = max(last[s.Shard], s.ID)
@@ -174,18 +174,18 @@ func (b start) dropGivenUp() error {
 	for _, s := range states {
 		if s.ID < last[s.Shard] {
 			b.Logger.Info("replica given up earlier", "shard", s.Shard, "replica", s.ID)
-			err = errors.Join(err, s.Remove())
+			err = errors.Join(err, s.RemoveFiles())
 		}
 	}
 	return err
 }
 
-// dropOldSeconds removes the copies of replicas that another has followed.
-func (b start) dropOldSeconds() error {
-	seconds, err := b.Find(statedir.DotDB + statedir.DotSecond)
-	for _, f := range seconds {
-		if id := b.held[f.Shard]; id != 0 && id != f.ID {
-			err = errors.Join(err, atomicfile.Remove(f.Path+statedir.DotSecond))
+// removeSupersededBackups removes the copies of replicas that another has followed.
+func (b startup) removeSupersededBackups() error {
+	backups, err := b.FindReplicas(statedir.SuffixDB + statedir.SuffixStateBackup)
+	for _, f := range backups {
+		if id := b.opened[f.Shard]; id != 0 && id != f.ID {
+			err = errors.Join(err, atomicfile.Remove(f.Path+statedir.SuffixStateBackup))
 		}
 	}
 	return err

@@ -16,7 +16,7 @@ import (
 func (r *Replica) Apply(e *pb.Entry) (cc *pb.ConfChangeV2, res entry.Result, err error) {
 	switch e.GetType() {
 	case pb.EntryConfChange, pb.EntryConfChangeV2:
-		cc, err = r.applyConf(e)
+		cc, err = r.applyConfChange(e)
 		return cc, res, err
 	}
 	if len(e.GetData()) == 0 { // a new leader's first entry
@@ -33,12 +33,12 @@ func (r *Replica) Apply(e *pb.Entry) (cc *pb.ConfChangeV2, res entry.Result, err
 	return nil, res, err
 }
 
-func (r *Replica) applyConf(e *pb.Entry) (*pb.ConfChangeV2, error) {
-	cc, err := confstate.ChangeOf(e)
+func (r *Replica) applyConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
+	cc, err := confstate.DecodeConfChange(e)
 	if err != nil {
 		return nil, err
 	}
-	next, err := r.Members().After(cc, e.GetIndex())
+	next, err := r.Members().ApplyChange(cc, e.GetIndex())
 	if err != nil {
 		return nil, err
 	}
@@ -49,25 +49,25 @@ func (r *Replica) applyConf(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	return cc, nil
 }
 
-// ApplyTail applies all that stands in the log, committed or not. Nobody is told: what the
+// ApplyLogTail applies all that stands in the log, committed or not. Nobody is told: what the
 // log has may be in one house alone, while its members say two. Whoever waits asks again.
-func (r *Replica) ApplyTail() error {
-	return r.Tail(func(e *pb.Entry) error {
+func (r *Replica) ApplyLogTail() error {
+	return r.ForEachUnappliedEntry(func(e *pb.Entry) error {
 		_, _, err := r.Apply(e)
 		return err
 	})
 }
 
-// Replay is a kv.Replay with this replica's log. It ends with ctx.
-func (r *Replica) Replay(ctx context.Context, second *kv.Store, upTo uint64) error {
-	o, err := r.Over(second)
+// ReplayIntoBackup is a kv.ReplayFunc with this replica's log. It ends with ctx.
+func (r *Replica) ReplayIntoBackup(ctx context.Context, backup *kv.Store, upTo uint64) error {
+	o, err := r.WithState(backup)
 	if err != nil {
 		return err
 	}
-	if !r.logHas(o.StateEnd()) {
+	if !r.logHasEntry(o.AppliedPosition()) {
 		return errors.New("the log does not go on behind the second copy")
 	}
-	return o.Tail(func(e *pb.Entry) (err error) {
+	return o.ForEachUnappliedEntry(func(e *pb.Entry) (err error) {
 		if e.GetIndex() <= upTo {
 			_, _, err = o.Apply(e)
 		}
@@ -75,8 +75,8 @@ func (r *Replica) Replay(ctx context.Context, second *kv.Store, upTo uint64) err
 	})
 }
 
-// Overrule applies an entry that stands in no log. It sets the membership, and does whatever also does.
-func (r *Replica) Overrule(at entry.Position, m confstate.Set, also func(kv.Writer) error) error {
+// ForceApply applies an entry that stands in no log. It sets the membership, and does whatever also does.
+func (r *Replica) ForceApply(at entry.Position, m confstate.Membership, also func(kv.Writer) error) error {
 	err := r.State.Apply(at.Index, at.Term, func(tx kv.Writer) error {
 		if err := m.Write(tx); err != nil {
 			return err

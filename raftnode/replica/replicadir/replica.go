@@ -27,12 +27,12 @@ type Replica struct {
 	Applier entry.Applier
 
 	folder  *Folder
-	members atomic.Pointer[confstate.Set]
+	members atomic.Pointer[confstate.Membership]
 }
 
-// Load opens the files as they are, and mends nothing; Folder.Open does. The log is there after an error, too.
-func (r *Replica) Load() (err error) {
-	r.Log = r.folder.Log.Shard(r.Shard)
+// OpenWithoutRepair opens the files as they are, and mends nothing; Folder.Open does. The log is there after an error, too.
+func (r *Replica) OpenWithoutRepair() (err error) {
+	r.Log = r.folder.Log.ShardStorage(r.Shard)
 	if r.State, err = kv.Open(r.Path); err != nil {
 		return err
 	}
@@ -42,8 +42,8 @@ func (r *Replica) Load() (err error) {
 	return nil
 }
 
-// Over returns a replica with this one's log and another state, which its caller closes.
-func (r *Replica) Over(state *kv.Store) (*Replica, error) {
+// WithState returns a replica with this one's log and another state, which its caller closes.
+func (r *Replica) WithState(state *kv.Store) (*Replica, error) {
 	o := r.folder.Replica(r.Shard, r.ID)
 	o.Log, o.State = r.Log, state
 	return o, o.loadMembers()
@@ -58,19 +58,19 @@ func (r *Replica) loadMembers() error {
 }
 
 // Members returns the membership after the last entry that was applied. Nobody changes it.
-func (r *Replica) Members() *confstate.Set { return r.members.Load() }
+func (r *Replica) Members() *confstate.Membership { return r.members.Load() }
 
-// Applied returns the index of that entry.
-func (r *Replica) Applied() uint64 { return r.StateEnd().Index }
+// AppliedIndex returns the index of that entry.
+func (r *Replica) AppliedIndex() uint64 { return r.AppliedPosition().Index }
 
-// StateEnd returns its position.
-func (r *Replica) StateEnd() (end entry.Position) {
+// AppliedPosition returns its position.
+func (r *Replica) AppliedPosition() (end entry.Position) {
 	end.Index, end.Term = r.State.Applied()
 	return end
 }
 
-// LogEnd returns the position of the last entry of the log.
-func (r *Replica) LogEnd() (end entry.Position) {
+// LastLogPosition returns the position of the last entry of the log.
+func (r *Replica) LastLogPosition() (end entry.Position) {
 	end.Index, _ = r.Log.LastIndex()
 	end.Term = r.termAt(end.Index)
 	return end
@@ -86,30 +86,30 @@ func (r *Replica) termAt(index uint64) uint64 {
 	return term
 }
 
-// LogGoesOn reports whether the log here joins the state: it has the state's last entry, or begins right behind it.
-func (r *Replica) LogGoesOn() bool {
+// LogContinuesState reports whether the log here joins the state: it has the state's last entry, or begins right behind it.
+func (r *Replica) LogContinuesState() bool {
 	index, term := r.State.Applied()
 	first, err := r.Log.FirstIndex()
 	last, err2 := r.Log.LastIndex()
 	return errors.Join(err, err2) == nil && first <= index+1 && last >= index && r.termAt(index) == term
 }
 
-// VotesAlone reports whether the replica is the only voter, by what it has applied.
-func (r *Replica) VotesAlone() bool { return r.Members().Alone(r.ID) }
+// IsSoleVoter reports whether the replica is the only voter, by what it has applied.
+func (r *Replica) IsSoleVoter() bool { return r.Members().IsSoleVoter(r.ID) }
 
-// Tail calls fn with the entries of the log beyond the state, in order.
-func (r *Replica) Tail(fn func(*pb.Entry) error) error {
-	return r.Entries(r.Applied()+1, fn)
+// ForEachUnappliedEntry calls fn with the entries of the log beyond the state, in order.
+func (r *Replica) ForEachUnappliedEntry(fn func(*pb.Entry) error) error {
+	return r.ForEachEntry(r.AppliedIndex()+1, fn)
 }
 
-// Entries calls fn with the entries of the log from an index on, in order.
-func (r *Replica) Entries(next uint64, fn func(*pb.Entry) error) error {
+// ForEachEntry calls fn with the entries of the log from an index on, in order.
+func (r *Replica) ForEachEntry(next uint64, fn func(*pb.Entry) error) error {
 	last, err := r.Log.LastIndex()
 	if err != nil {
 		return err
 	}
 	for next <= last {
-		entries, err := r.Log.Entries(next, last+1, entry.Max)
+		entries, err := r.Log.Entries(next, last+1, entry.MaxSize)
 		if err != nil {
 			return err
 		}
@@ -125,19 +125,19 @@ func (r *Replica) Entries(next uint64, fn func(*pb.Entry) error) error {
 
 // BranchPath is where the state lies once it has become a branch.
 func (r *Replica) BranchPath() string {
-	return strings.TrimSuffix(r.Path, statedir.DotDB) + statedir.DotBranch
+	return strings.TrimSuffix(r.Path, statedir.SuffixDB) + statedir.SuffixBranch
 }
 
-// Retire closes the state, and makes it a branch.
-func (r *Replica) Retire() error {
-	if err := errors.Join(r.folder.Use(r.Shard, r.ID), r.State.Close()); err != nil {
+// ConvertToBranch closes the state, and makes it a branch.
+func (r *Replica) ConvertToBranch() error {
+	if err := errors.Join(r.folder.MarkIDUsed(r.Shard, r.ID), r.State.Close()); err != nil {
 		return err
 	}
-	return errors.Join(atomicfile.Remove(r.secondPath()), atomicfile.Rename(r.Path, r.BranchPath()), atomicfile.Remove(r.lostPath()))
+	return errors.Join(atomicfile.Remove(r.backupPath()), atomicfile.Rename(r.Path, r.BranchPath()), atomicfile.Remove(r.logLostMarkerPath()))
 }
 
-// Remove removes a closed state with its notes.
-func (r *Replica) Remove() error {
+// RemoveFiles removes a closed state with its notes.
+func (r *Replica) RemoveFiles() error {
 	files, err := statedir.Glob(r.Path + "*")
 	for _, f := range files {
 		err = errors.Join(err, atomicfile.Remove(f))

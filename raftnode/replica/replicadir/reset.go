@@ -16,13 +16,13 @@ import (
 // A state may come from elsewhere than its log: the first one, or a snapshot. Then the log has to begin anew behind it. The
 // order is: a note, the state, the log, and the note goes. Without the note, a log that ends before its state is a lost one.
 
-// Begin gives a fresh replica its first membership, the same at every
+// Bootstrap gives a fresh replica its first membership, the same at every
 // replica that begins with it: state and log begin after index 1 of term 1.
-func (r *Replica) Begin(m confstate.Set) error {
+func (r *Replica) Bootstrap(m confstate.Membership) error {
 	if index, _ := r.State.Applied(); index > 0 {
 		return nil
 	}
-	if err := r.beginReset(1); err != nil {
+	if err := r.beginLogReset(1); err != nil {
 		return err
 	}
 	if err := r.State.Apply(1, 1, m.Write); err != nil {
@@ -32,16 +32,16 @@ func (r *Replica) Begin(m confstate.Set) error {
 		return err
 	}
 	r.members.Store(&m)
-	if err := r.resetLog(1, 1, m.Conf); err != nil {
+	if err := r.resetLog(1, 1, m.RaftConf); err != nil {
 		return err
 	}
-	return r.Installed()
+	return r.FinishLogReset()
 }
 
-// Install puts the state in a file, which has applied index, in the place of the open one. The log
+// InstallSnapshot puts the state in a file, which has applied index, in the place of the open one. The log
 // follows by raft's hand, and then Installed is called; or at the next Open.
-func (r *Replica) Install(path string, index uint64) error {
-	if err := r.beginReset(index); err != nil {
+func (r *Replica) InstallSnapshot(path string, index uint64) error {
+	if err := r.beginLogReset(index); err != nil {
 		return err
 	}
 	if err := r.State.Replace(path); err != nil {
@@ -50,32 +50,32 @@ func (r *Replica) Install(path string, index uint64) error {
 	return r.loadMembers()
 }
 
-// Adopt makes the state in a file that of a replica which does not exist yet. The log follows at Open.
-func (r *Replica) Adopt(path string) error {
+// CreateFromStateFile makes the state in a file that of a replica which does not exist yet. The log follows at Open.
+func (r *Replica) CreateFromStateFile(path string) error {
 	state, err := kv.Open(path)
 	if err != nil {
 		return err
 	}
 	index, _ := state.Applied()
-	return InOrder([]func() error{state.Close, func() error { return r.beginReset(index) }, func() error { return atomicfile.Rename(path, r.Path) }})
+	return RunSteps([]func() error{state.Close, func() error { return r.beginLogReset(index) }, func() error { return atomicfile.Rename(path, r.Path) }})
 }
 
-// Installed says that the log has begun anew.
-func (r *Replica) Installed() error { return atomicfile.Remove(r.resetPath()) }
+// FinishLogReset says that the log has begun anew.
+func (r *Replica) FinishLogReset() error { return atomicfile.Remove(r.resetMarkerPath()) }
 
-// beginReset notes durably that the log is about to begin after an index, which
+// beginLogReset notes durably that the log is about to begin after an index, which
 // the state will have first.
-func (r *Replica) beginReset(index uint64) error {
-	return atomicfile.Replace(r.resetPath(), binary.BigEndian.AppendUint64(nil, index))
+func (r *Replica) beginLogReset(index uint64) error {
+	return atomicfile.Replace(r.resetMarkerPath(), binary.BigEndian.AppendUint64(nil, index))
 }
 
-// resetting reports whether such a note of that index stands.
-func (r *Replica) resetting(index uint64) bool {
-	b, err := atomicfile.Read(r.resetPath(), 8)
+// hasResetMarker reports whether such a note of that index stands.
+func (r *Replica) hasResetMarker(index uint64) bool {
+	b, err := atomicfile.Read(r.resetMarkerPath(), 8)
 	return err == nil && len(b) == 8 && binary.BigEndian.Uint64(b) == index
 }
 
-func (r *Replica) resetPath() string { return r.Path + statedir.DotReset }
+func (r *Replica) resetMarkerPath() string { return r.Path + statedir.SuffixLogReset }
 
 // resetLog makes the log begin after (index, term), durably.
 func (r *Replica) resetLog(index, term uint64, conf *pb.ConfState) error {

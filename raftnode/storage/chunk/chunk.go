@@ -23,20 +23,20 @@ import (
 var (
 	// ErrMissing says that the chunk is not here.
 	ErrMissing = errors.New("chunk is not here")
-	// ErrOnlyCopy comes with ErrMissing or ErrDamaged from who knows that there is no other store to ask.
-	ErrOnlyCopy = errors.New("it was the only copy")
+	// ErrNoOtherCopy comes with ErrMissing or ErrDamaged from who knows that there is no other store to ask.
+	ErrNoOtherCopy = errors.New("it was the only copy")
 	// ErrDamaged says that what lies under the chunk's name is not the chunk. It
 	// has been moved aside: the chunk is missing from now on, and may be put again.
 	ErrDamaged = errors.New("chunk is damaged")
-	// ErrFull says that the disk is full. What was there before is unharmed.
-	ErrFull = errors.New("disk is full")
+	// ErrDiskFull says that the disk is full. What was there before is unharmed.
+	ErrDiskFull = errors.New("disk is full")
 	// ErrLeased says that a chunk is promised to somebody and stays.
 	ErrLeased = errors.New("chunk is leased")
 	// ErrStopped says that the disk did not confirm a name. Nothing more is
 	// accepted until the store is opened anew; reading goes on.
 	ErrStopped = errors.New("chunk store is stopped")
-	// ErrContent says that bytes are no chunk: none, more than Size, or not those of the name given.
-	ErrContent = errors.New("not the bytes of a chunk")
+	// ErrInvalidContent says that bytes are no chunk: none, more than Size, or not those of the name given.
+	ErrInvalidContent = errors.New("not the bytes of a chunk")
 )
 
 // Config says where the chunks are.
@@ -50,10 +50,10 @@ type Config struct {
 	Now func() time.Time
 	// Logger is told of damage; slog.Default when nil.
 	Logger *slog.Logger
-	// Room says how many bytes are free. No chunk is taken that would leave less than
+	// FreeSpace says how many bytes are free. No chunk is taken that would leave less than
 	// Reserve of them: the box needs them to go on. nil: chunks may fill the disk.
-	Room    func() (int64, error)
-	Reserve int64
+	FreeSpace    func() (int64, error)
+	MinFreeBytes int64
 }
 
 // Store keeps chunks. All methods are safe for concurrent use.
@@ -62,25 +62,25 @@ type Config struct {
 // DIR/HH/N.new what is being written; DIR/damaged/HASH what was found damaged; DIR/leases the promises;
 // DIR/condemned what nothing seems to need. A large chunk's file has a stamp as its label.
 type Store struct {
-	cfg     Config
-	fanout  [256]folder
-	temps   atomic.Uint64 // number of the last temporary file
-	stopped atomic.Bool   // a folder could not be synced
-	reads   atomic.Uint64
-	losses  *losses
-	news    news
-	fresh   atomic.Pointer[sync.Map] // the chunks written since Open, until Newest was asked
+	cfg              Config
+	prefixDirs       [256]prefixDir
+	tempFileSeq      atomic.Uint64 // number of the last temporary file
+	stopped          atomic.Bool   // a folder could not be synced
+	accessCount      atomic.Uint64
+	corrupt          *corruptChunkSet
+	recentlyAdded    recentChunkSet
+	writtenSinceOpen atomic.Pointer[sync.Map] // the chunks written since Open, until Newest was asked
 
-	writing sync.RWMutex // see book
-	booked  atomic.Int64 // bytes that are being written
+	reservationMu sync.RWMutex // see book
+	reservedBytes atomic.Int64 // bytes that are being written
 
-	condemned *condemned // has its own lock
-	buffers   sync.Pool  // of *[Size]byte; see Recycle
+	garbage    *garbageList // has its own lock
+	bufferPool sync.Pool    // of *[MaxSize]byte; see Recycle
 
 	// leaseMu guards leases, and makes Remove and Lease exclude each other:
 	// Invariant: no chunk that Lease has reported is removed before its lease ends, or its holder lets go (Watch).
 	leaseMu sync.Mutex
-	leases  leases
+	leases  leaseTable
 }
 
 // Open opens the store. It lists no folder: what a crash left half-written goes with Count, or the first chunk put beside it.
@@ -94,20 +94,20 @@ func Open(cfg Config) (*Store, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
-	s := &Store{cfg: cfg, losses: newLosses()}
-	s.fresh.Store(&sync.Map{})
-	for i := range s.fanout {
-		s.fanout[i].path = path.Join(cfg.Dir, fmt.Sprintf("%02x", i))
-		s.fanout[i].named = 1
+	s := &Store{cfg: cfg, corrupt: newCorruptChunkSet()}
+	s.writtenSinceOpen.Store(&sync.Map{})
+	for i := range s.prefixDirs {
+		s.prefixDirs[i].path = path.Join(cfg.Dir, fmt.Sprintf("%02x", i))
+		s.prefixDirs[i].renameCount = 1
 	}
 	if err := cfg.FS.MkdirAll(s.damagedDir()); err != nil {
 		return nil, fmt.Errorf("open chunks: %w", err)
 	}
 	var err error
-	if s.leases, err = openLeases(cfg); err != nil {
+	if s.leases, err = openLeaseTable(cfg); err != nil {
 		return nil, fmt.Errorf("open chunks: %w", err)
 	}
-	if s.condemned, err = openCondemned(cfg); err != nil {
+	if s.garbage, err = openGarbageList(cfg); err != nil {
 		return nil, fmt.Errorf("open chunks: %w", errors.Join(err, s.leases.close()))
 	}
 	return s, nil
@@ -117,116 +117,116 @@ func Open(cfg Config) (*Store, error) {
 func (s *Store) Close() error {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
-	s.condemned.mu.Lock()
-	defer s.condemned.mu.Unlock()
-	return errors.Join(s.leases.close(), s.condemned.close())
+	s.garbage.mu.Lock()
+	defer s.garbage.mu.Unlock()
+	return errors.Join(s.leases.close(), s.garbage.close())
 }
 
-func (s *Store) damagedDir() string { return path.Join(s.cfg.Dir, statedir.BadChunks) }
+func (s *Store) damagedDir() string { return path.Join(s.cfg.Dir, statedir.CorruptChunksDir) }
 
 // Put stores a chunk of 1 to Size bytes and returns its name; on return it is on
 // disk. It does not keep b. A chunk that is already here is read and compared,
 // and written again if it has rotted.
-func (s *Store) Put(b []byte) (Hash, error) { return s.Through(open).Put(b) }
+func (s *Store) Put(b []byte) (Hash, error) { return s.WithGate(admitAll).Put(b) }
 
-// PutNamed is Put of bytes that somebody else named; ErrContent when they are not h's.
-func (s *Store) PutNamed(h Hash, b []byte) error { return s.Through(open).PutNamed(h, b) }
+// PutNamed is Put of bytes that somebody else named; ErrInvalidContent when they are not h's.
+func (s *Store) PutNamed(h Hash, b []byte) error { return s.WithGate(admitAll).PutNamed(h, b) }
 
-func (s *Store) put(h Hash, b []byte, gate Gate) error {
-	if len(b) == 0 || len(b) > Size {
-		return fmt.Errorf("%w: %d bytes", ErrContent, len(b))
+func (s *Store) put(h Hash, b []byte, gate WriteGate) error {
+	if len(b) == 0 || len(b) > MaxSize {
+		return fmt.Errorf("%w: %d bytes", ErrInvalidContent, len(b))
 	}
 	if s.stopped.Load() {
 		return ErrStopped
 	}
-	s.reads.Add(1)
-	if err := s.Rescue(h); err != nil { // first: what is read below must stay
+	s.accessCount.Add(1)
+	if err := s.MarkInUse(h); err != nil { // first: what is read below must stay
 		return err
 	}
-	f := s.folder(h)
-	if _, err := s.read(h); err == nil {
-		return s.syncFolder(f)
+	f := s.prefixDirOf(h)
+	if _, err := s.readVerified(h); err == nil {
+		return s.syncPrefixDir(f)
 	}
 	done, err := gate(h, int64(len(b)))
 	if err != nil {
 		return err
 	}
-	err = s.write(f, h, b)
+	err = s.writeChunk(f, h, b)
 	done(err == nil)
 	return err
 }
 
-// write stores a chunk that is not here.
-func (s *Store) write(f *folder, h Hash, b []byte) error {
-	done, err := s.book(int64(len(b)))
+// writeChunk stores a chunk that is not here.
+func (s *Store) writeChunk(f *prefixDir, h Hash, b []byte) error {
+	done, err := s.reserveSpace(int64(len(b)))
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := f.make(s.cfg.FS); err != nil {
-		return asFull(err)
+	if err := f.ensureExists(s.cfg.FS); err != nil {
+		return wrapDiskFull(err)
 	}
 	temp, err := s.writeTemp(f, b)
 	if err != nil {
-		return asFull(err)
+		return wrapDiskFull(err)
 	}
-	if fresh := s.fresh.Load(); fresh != nil {
+	if fresh := s.writtenSinceOpen.Load(); fresh != nil {
 		fresh.Store(h, true)
 	}
-	if err := f.rename(s.cfg.FS, temp, f.name(h)); err != nil {
+	if err := f.rename(s.cfg.FS, temp, f.chunkPath(h)); err != nil {
 		s.cfg.FS.Remove(temp) // only litter: the next run clears it too
-		return asFull(err)
+		return wrapDiskFull(err)
 	}
-	return s.syncFolder(f)
+	return s.syncPrefixDir(f)
 }
 
-// Spare returns ErrFull when n more bytes would be too many for the disk.
-func (s *Store) Spare(n int64) error {
-	if lacks := s.Lacks(n); lacks > 0 {
-		return fmt.Errorf("%w: %d bytes too many", ErrFull, lacks)
+// CheckFreeSpace returns ErrDiskFull when n more bytes would be too many for the disk.
+func (s *Store) CheckFreeSpace(n int64) error {
+	if deficit := s.SpaceDeficit(n); deficit > 0 {
+		return fmt.Errorf("%w: %d bytes too many", ErrDiskFull, deficit)
 	}
 	return nil
 }
 
-// Lacks returns how many bytes must leave the disk for n more to have room; zero when that is not known.
-func (s *Store) Lacks(n int64) int64 {
-	if s.cfg.Room == nil {
+// SpaceDeficit returns how many bytes must leave the disk for n more to have room; zero when that is not known.
+func (s *Store) SpaceDeficit(n int64) int64 {
+	if s.cfg.FreeSpace == nil {
 		return 0
 	}
-	free, err := s.cfg.Room()
+	free, err := s.cfg.FreeSpace()
 	if err != nil {
 		return 0
 	}
-	return max(0, min(n, math.MaxInt64-s.cfg.Reserve)+s.cfg.Reserve-free)
+	return max(0, min(n, math.MaxInt64-s.cfg.MinFreeBytes)+s.cfg.MinFreeBytes-free)
 }
 
-// Free returns for how many more bytes there is room; very many when that is not known.
-func (s *Store) Free() int64 {
-	const many = math.MaxInt64 / 2
-	return max(0, many-s.Lacks(many))
+// AvailableBytes returns for how many more bytes there is room; very many when that is not known.
+func (s *Store) AvailableBytes() int64 {
+	const unlimited = math.MaxInt64 / 2
+	return max(0, unlimited-s.SpaceDeficit(unlimited))
 }
 
-// book returns ErrFull, or keeps room for n bytes until done is called. Near the end of the
+// reserveSpace returns ErrDiskFull, or keeps room for n bytes until done is called. Near the end of the
 // room one chunk is written at a time: else each would count on the same bytes.
-func (s *Store) book(n int64) (done func(), err error) {
-	s.writing.RLock()
-	if s.Lacks(s.booked.Add(n)) == 0 {
-		return func() { s.booked.Add(-n); s.writing.RUnlock() }, nil
+func (s *Store) reserveSpace(n int64) (done func(), err error) {
+	s.reservationMu.RLock()
+	if s.SpaceDeficit(s.reservedBytes.Add(n)) == 0 {
+		return func() { s.reservedBytes.Add(-n); s.reservationMu.RUnlock() }, nil
 	}
-	s.booked.Add(-n)
-	s.writing.RUnlock()
-	s.writing.Lock()
-	if err := s.Spare(n); err != nil {
-		s.writing.Unlock()
+	s.reservedBytes.Add(-n)
+	s.reservationMu.RUnlock()
+	s.reservationMu.Lock()
+	if err := s.CheckFreeSpace(n); err != nil {
+		s.reservationMu.Unlock()
 		return nil, err
 	}
-	return s.writing.Unlock, nil
+	return s.reservationMu.Unlock, nil
 }
 
 // writeTemp writes and syncs a temporary file in the folder that its name will be
 // in, so that one sync makes the name durable. After an error there is no file.
-func (s *Store) writeTemp(f *folder, b []byte) (name string, err error) {
-	name = path.Join(f.path, strconv.FormatUint(s.temps.Add(1), 10)+statedir.DotNew)
+func (s *Store) writeTemp(f *prefixDir, b []byte) (name string, err error) {
+	name = path.Join(f.path, strconv.FormatUint(s.tempFileSeq.Add(1), 10)+statedir.SuffixNew)
 	file, err := s.cfg.FS.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
 		return "", err
@@ -243,9 +243,9 @@ func (s *Store) writeTemp(f *folder, b []byte) (name string, err error) {
 	return name, file.Sync()
 }
 
-// syncFolder makes the names in f durable. A failure stops the store: the kernel
+// syncPrefixDir makes the names in f durable. A failure stops the store: the kernel
 // forgets what it could not write, and a second sync would confirm it wrongly.
-func (s *Store) syncFolder(f *folder) error {
+func (s *Store) syncPrefixDir(f *prefixDir) error {
 	if s.stopped.Load() {
 		return ErrStopped
 	}
@@ -256,41 +256,41 @@ func (s *Store) syncFolder(f *folder) error {
 	return nil
 }
 
-func asMissing(err error) error {
+func mapNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return ErrMissing
 	}
 	return err
 }
 
-// setAside moves a damaged chunk out of the way, unless it has been put anew meanwhile.
-func (s *Store) setAside(h Hash) ([]byte, error) {
-	f := s.folder(h)
+// quarantine moves a damaged chunk out of the way, unless it has been put anew meanwhile.
+func (s *Store) quarantine(h Hash) ([]byte, error) {
+	f := s.prefixDirOf(h)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	b, err := s.read(h)
+	b, err := s.readVerified(h)
 	if !errors.Is(err, ErrDamaged) {
 		return b, err
 	}
 	s.cfg.Logger.Warn("chunk damaged", "chunk", h.String(), "err", err)
-	s.losses.add(h)
-	return nil, errors.Join(err, f.remove(s.cfg.FS, f.name(h), func() error {
-		return s.cfg.FS.Rename(f.name(h), path.Join(s.damagedDir(), h.String()))
+	s.corrupt.add(h)
+	return nil, errors.Join(err, f.removeChunkFile(s.cfg.FS, f.chunkPath(h), func() error {
+		return s.cfg.FS.Rename(f.chunkPath(h), path.Join(s.damagedDir(), h.String()))
 	}))
 }
 
 // Has reports whether a file bears the chunk's name, for somebody who relies on it
 // from then on: it is not condemned. It does not verify the bytes.
 func (s *Store) Has(h Hash) bool {
-	if err := s.Rescue(h); err != nil {
+	if err := s.MarkInUse(h); err != nil {
 		s.cfg.Logger.Warn("rescue chunk", "chunk", h.String(), "err", err)
 		return false
 	}
-	return s.there(h)
+	return s.fileExists(h)
 }
 
-func (s *Store) there(h Hash) bool {
-	f, err := s.cfg.FS.OpenFile(s.folder(h).name(h), os.O_RDONLY)
+func (s *Store) fileExists(h Hash) bool {
+	f, err := s.cfg.FS.OpenFile(s.prefixDirOf(h).chunkPath(h), os.O_RDONLY)
 	if err != nil {
 		return false
 	}
@@ -302,8 +302,8 @@ func (s *Store) there(h Hash) bool {
 // ones, in ascending order of names.
 func (s *Store) All() iter.Seq[Hash] {
 	return func(yield func(Hash) bool) {
-		for i := range s.fanout {
-			for _, h := range s.listed(i) {
+		for i := range s.prefixDirs {
+			for _, h := range s.listPrefixDir(i) {
 				if !yield(h) {
 					return
 				}
@@ -315,39 +315,39 @@ func (s *Store) All() iter.Seq[Hash] {
 // Usage returns how many chunks are here and their size in bytes. The first call
 // looks at every file.
 func (s *Store) Usage() (chunks int, bytes int64) {
-	for i := range s.fanout {
-		n, size := s.fanout[i].usage(s.cfg.FS)
+	for i := range s.prefixDirs {
+		n, size := s.prefixDirs[i].usage(s.cfg.FS)
 		chunks += n
 		bytes += size
 	}
 	return chunks, bytes
 }
 
-// Count looks at every file, unless that was done, or until ctx ends. Of a large disk it takes minutes.
-func (s *Store) Count(ctx context.Context) {
-	for i := range s.fanout {
+// ScanUsage looks at every file, unless that was done, or until ctx ends. Of a large disk it takes minutes.
+func (s *Store) ScanUsage(ctx context.Context) {
+	for i := range s.prefixDirs {
 		if ctx.Err() != nil {
 			return
 		}
-		s.fanout[i].usage(s.cfg.FS)
+		s.prefixDirs[i].usage(s.cfg.FS)
 	}
 }
 
-// Counted is Usage as far as it is known by now. It does not wait for the disk.
-func (s *Store) Counted() (chunks int, bytes int64) {
-	for i := range s.fanout {
-		chunks += int(s.fanout[i].chunks.Load())
-		bytes += s.fanout[i].bytes.Load()
+// CachedUsage is Usage as far as it is known by now. It does not wait for the disk.
+func (s *Store) CachedUsage() (chunks int, bytes int64) {
+	for i := range s.prefixDirs {
+		chunks += int(s.prefixDirs[i].chunkCount.Load())
+		bytes += s.prefixDirs[i].totalBytes.Load()
 	}
 	return chunks, bytes
 }
 
-func (s *Store) folder(h Hash) *folder { return &s.fanout[h[0]] }
+func (s *Store) prefixDirOf(h Hash) *prefixDir { return &s.prefixDirs[h[0]] }
 
-// asFull marks errors of a full disk with ErrFull.
-func asFull(err error) error {
-	if vfs.ErrFull(err) {
-		return fmt.Errorf("%w: %w", ErrFull, err)
+// wrapDiskFull marks errors of a full disk with ErrDiskFull.
+func wrapDiskFull(err error) error {
+	if vfs.IsDiskFull(err) {
+		return fmt.Errorf("%w: %w", ErrDiskFull, err)
 	}
 	return err
 }

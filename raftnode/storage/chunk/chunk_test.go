@@ -21,7 +21,7 @@ func testConfig(t *testing.T, dir string) Config {
 	return Config{Dir: dir, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
 }
 
-func openTest(t *testing.T, cfg Config) *Store {
+func openTestStore(t *testing.T, cfg Config) *Store {
 	t.Helper()
 	s, err := Open(cfg)
 	if err != nil {
@@ -40,40 +40,40 @@ func mustPut(t *testing.T, s *Store, b []byte) Hash {
 	return h
 }
 
-// onDisk returns where the chunk's file is.
-func onDisk(dir string, h Hash) string { return filepath.Join(dir, h.String()[:2], h.String()) }
+// chunkFilePath returns where the chunk's file is.
+func chunkFilePath(dir string, h Hash) string { return filepath.Join(dir, h.String()[:2], h.String()) }
 
 func TestPutAndGet(t *testing.T) {
 	dir := t.TempDir()
-	s := openTest(t, testConfig(t, dir))
-	for _, want := range [][]byte{[]byte("a"), bytes.Repeat([]byte("x"), Size)} {
+	s := openTestStore(t, testConfig(t, dir))
+	for _, want := range [][]byte{[]byte("a"), bytes.Repeat([]byte("x"), MaxSize)} {
 		h := mustPut(t, s, want)
 		if h != Sum(want) {
 			t.Errorf("named %v, want %v", h, Sum(want))
 		}
 		mustPut(t, s, want) // twice is once
-		s := openTest(t, testConfig(t, dir))
+		s := openTestStore(t, testConfig(t, dir))
 		if got, err := s.Get(h); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("got %d bytes, %v", len(got), err)
 		}
-		plain, err := os.ReadFile(onDisk(dir, h))
+		plain, err := os.ReadFile(chunkFilePath(dir, h))
 		if err != nil || !bytes.Equal(plain, want) {
 			t.Errorf("the file is not plain: %d bytes, %v", len(plain), err)
 		}
 	}
-	if n, size := s.Usage(); n != 2 || size != 1+Size {
+	if n, size := s.Usage(); n != 2 || size != 1+MaxSize {
 		t.Errorf("usage: %d chunks, %d bytes", n, size)
 	}
 }
 
-func TestPutRefusesWhatIsNoChunk(t *testing.T) {
-	s := openTest(t, testConfig(t, t.TempDir()))
-	for _, b := range [][]byte{nil, make([]byte, Size+1)} {
-		if _, err := s.Put(b); !errors.Is(err, ErrContent) {
+func TestPut_RejectsInvalidContent(t *testing.T) {
+	s := openTestStore(t, testConfig(t, t.TempDir()))
+	for _, b := range [][]byte{nil, make([]byte, MaxSize+1)} {
+		if _, err := s.Put(b); !errors.Is(err, ErrInvalidContent) {
 			t.Errorf("%d bytes: %v", len(b), err)
 		}
 	}
-	if err := s.PutNamed(Sum([]byte("a")), []byte("b")); !errors.Is(err, ErrContent) {
+	if err := s.PutNamed(Sum([]byte("a")), []byte("b")); !errors.Is(err, ErrInvalidContent) {
 		t.Errorf("wrong name: %v", err)
 	}
 	if err := s.PutNamed(Sum([]byte("a")), []byte("a")); err != nil {
@@ -84,8 +84,8 @@ func TestPutRefusesWhatIsNoChunk(t *testing.T) {
 	}
 }
 
-func TestMissing(t *testing.T) {
-	s := openTest(t, testConfig(t, t.TempDir()))
+func TestStore_MissingChunk(t *testing.T) {
+	s := openTestStore(t, testConfig(t, t.TempDir()))
 	h := Sum([]byte("never put"))
 	if _, err := s.Get(h); !errors.Is(err, ErrMissing) {
 		t.Errorf("get: %v", err)
@@ -93,20 +93,20 @@ func TestMissing(t *testing.T) {
 	if s.Has(h) {
 		t.Error("has it")
 	}
-	if err := remove(s, h); err != nil {
+	if err := markAndRemove(s, h); err != nil {
 		t.Errorf("remove: %v", err)
 	}
 }
 
 // A rotten chunk is reported once, kept for a look, and may be put again.
-func TestADamagedChunkIsSetAside(t *testing.T) {
+func TestGet_QuarantinesCorruptChunk(t *testing.T) {
 	want := []byte("what was written")
-	for name, bad := range map[string][]byte{"flipped": []byte("what was writteN"), "short": want[:5], "empty": {}, "long": make([]byte, Size+1)} {
+	for name, bad := range map[string][]byte{"flipped": []byte("what was writteN"), "short": want[:5], "empty": {}, "long": make([]byte, MaxSize+1)} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			s := openTest(t, testConfig(t, dir))
+			s := openTestStore(t, testConfig(t, dir))
 			h := mustPut(t, s, want)
-			if err := os.WriteFile(onDisk(dir, h), bad, 0o600); err != nil {
+			if err := os.WriteFile(chunkFilePath(dir, h), bad, 0o600); err != nil {
 				t.Fatal(err)
 			}
 			s.Usage() // from here on it is counted
@@ -134,12 +134,12 @@ func TestADamagedChunkIsSetAside(t *testing.T) {
 }
 
 // Put must not confirm bytes on the strength of a file that rotted unnoticed.
-func TestPutHealsARottenChunk(t *testing.T) {
+func TestPut_RepairsCorruptChunk(t *testing.T) {
 	dir := t.TempDir()
-	s := openTest(t, testConfig(t, dir))
+	s := openTestStore(t, testConfig(t, dir))
 	want := []byte("what was written")
 	h := mustPut(t, s, want)
-	if err := os.WriteFile(onDisk(dir, h), []byte("rot"), 0o600); err != nil {
+	if err := os.WriteFile(chunkFilePath(dir, h), []byte("rot"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	mustPut(t, s, want)
@@ -148,14 +148,14 @@ func TestPutHealsARottenChunk(t *testing.T) {
 	}
 }
 
-func TestRemoveAndAll(t *testing.T) {
+func TestAll_OmitsRemovedChunksAndOtherFiles(t *testing.T) {
 	dir := t.TempDir()
-	s := openTest(t, testConfig(t, dir))
+	s := openTestStore(t, testConfig(t, dir))
 	var want []Hash
 	for i := range 50 {
 		want = append(want, mustPut(t, s, fmt.Append(nil, "chunk ", i)))
 	}
-	if err := remove(s, want[7]); err != nil {
+	if err := markAndRemove(s, want[7]); err != nil {
 		t.Fatal(err)
 	}
 	want = slices.Delete(want, 7, 8)
@@ -175,7 +175,7 @@ func TestRemoveAndAll(t *testing.T) {
 }
 
 func TestConcurrentPuts(t *testing.T) {
-	s := openTest(t, testConfig(t, t.TempDir()))
+	s := openTestStore(t, testConfig(t, t.TempDir()))
 	s.Usage()
 	var wg sync.WaitGroup
 	for range 4 {
@@ -198,60 +198,60 @@ func TestConcurrentPuts(t *testing.T) {
 	}
 }
 
-// countingFS counts folder syncs, and fails them when told to.
-type countingFS struct {
+// syncCountingFS counts folder syncs, and fails them when told to.
+type syncCountingFS struct {
 	vfs.OS
-	mu    sync.Mutex
-	syncs int
-	err   error
+	mu        sync.Mutex
+	syncCount int
+	syncErr   error
 }
 
-func (c *countingFS) SyncDir(name string) error {
+func (c *syncCountingFS) SyncDir(name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.syncs++
-	if c.err != nil {
-		return c.err
+	c.syncCount++
+	if c.syncErr != nil {
+		return c.syncErr
 	}
 	return c.OS.SyncDir(name)
 }
 
 // A name that a killed program left unsynced must be synced before it is confirmed.
-func TestANameFoundAtOpenIsSyncedBeforeItCounts(t *testing.T) {
+func TestStore_SyncsExistingChunkBeforeConfirming(t *testing.T) {
 	dir := t.TempDir()
-	h := mustPut(t, openTest(t, testConfig(t, dir)), []byte("a"))
+	h := mustPut(t, openTestStore(t, testConfig(t, dir)), []byte("a"))
 	for name, confirm := range map[string]func(*Store) error{
 		"put":   func(s *Store) error { _, err := s.Put([]byte("a")); return err },
 		"lease": func(s *Store) error { _, err := s.Lease([]Hash{h}, time.Now().UnixMilli()-1); return err },
 	} {
-		cfg, fsys := testConfig(t, dir), &countingFS{}
+		cfg, fsys := testConfig(t, dir), &syncCountingFS{}
 		cfg.FS = fsys
-		s := openTest(t, cfg)
-		before := fsys.syncs
+		s := openTestStore(t, cfg)
+		before := fsys.syncCount
 		if err := confirm(s); err != nil {
 			t.Fatal(err)
 		}
-		if fsys.syncs == before {
+		if fsys.syncCount == before {
 			t.Errorf("%s: confirmed without a sync", name)
 		}
-		before = fsys.syncs
-		if err := confirm(s); err != nil || fsys.syncs != before {
-			t.Errorf("%s: %d syncs more the second time, %v", name, fsys.syncs-before, err)
+		before = fsys.syncCount
+		if err := confirm(s); err != nil || fsys.syncCount != before {
+			t.Errorf("%s: %d syncs more the second time, %v", name, fsys.syncCount-before, err)
 		}
 	}
 }
 
 // After a failed sync of a folder, a later good one proves nothing.
-func TestAFailedFolderSyncStopsTheStore(t *testing.T) {
-	cfg, fsys := testConfig(t, t.TempDir()), &countingFS{}
+func TestStore_StopsAfterFailedDirectorySync(t *testing.T) {
+	cfg, fsys := testConfig(t, t.TempDir()), &syncCountingFS{}
 	cfg.FS = fsys
-	s := openTest(t, cfg)
+	s := openTestStore(t, cfg)
 	kept := mustPut(t, s, []byte("kept"))
-	fsys.err = errors.New("card is gone")
-	if _, err := s.Put([]byte("a")); !errors.Is(err, ErrStopped) || !errors.Is(err, fsys.err) {
+	fsys.syncErr = errors.New("card is gone")
+	if _, err := s.Put([]byte("a")); !errors.Is(err, ErrStopped) || !errors.Is(err, fsys.syncErr) {
 		t.Errorf("put: %v", err)
 	}
-	fsys.err = nil
+	fsys.syncErr = nil
 	if _, err := s.Put([]byte("a")); !errors.Is(err, ErrStopped) {
 		t.Errorf("second put: %v", err)
 	}
@@ -264,10 +264,10 @@ func TestAFailedFolderSyncStopsTheStore(t *testing.T) {
 }
 
 // What was written last before the store was opened is known, whatever is written since.
-func TestNewest(t *testing.T) {
+func TestRecentlyWritten_IgnoresWritesAfterOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := vfstest.New(1)
-		s := openTest(t, Config{FS: disk})
+		s := openTestStore(t, Config{FS: disk})
 		var want []Hash
 		for i := range 50 {
 			h := mustPut(t, s, []byte{1, byte(i)})
@@ -278,9 +278,9 @@ func TestNewest(t *testing.T) {
 		}
 		slices.SortFunc(want, Hash.Compare)
 		time.Sleep(time.Hour)
-		s = openTest(t, Config{FS: disk})
+		s = openTestStore(t, Config{FS: disk})
 		mustPut(t, s, []byte{2})
-		if got := s.Newest(t.Context(), 10*time.Second); !slices.Equal(got, want) {
+		if got := s.RecentlyWritten(t.Context(), 10*time.Second); !slices.Equal(got, want) {
 			t.Errorf("%d chunks are new, want the last %d", len(got), len(want))
 		}
 	})

@@ -18,32 +18,32 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// promises is what a store has confirmed.
-type promises struct {
-	chunks map[Hash][]byte // put and not removed since
-	leases map[Hash]int64
-	tried  map[Hash][]byte // everything that was ever put, or begun to be
+// storeModel is what a store has confirmed.
+type storeModel struct {
+	chunks    map[Hash][]byte // put and not removed since
+	leases    map[Hash]int64
+	attempted map[Hash][]byte // everything that was ever put, or begun to be
 }
 
-func newPromises() *promises {
-	return &promises{chunks: map[Hash][]byte{}, leases: map[Hash]int64{}, tried: map[Hash][]byte{}}
+func newStoreModel() *storeModel {
+	return &storeModel{chunks: map[Hash][]byte{}, leases: map[Hash]int64{}, attempted: map[Hash][]byte{}}
 }
 
-func diskConfig(d *vfstest.Disk, c *clock) Config {
+func simulatedDiskConfig(d *vfstest.Disk, c *fakeClock) Config {
 	return Config{FS: d, Dir: "chunks", Now: c.now, Logger: slog.New(slog.DiscardHandler)}
 }
 
-// work does n random things with s and keeps the book; it ends with the first error.
-func (p *promises) work(s *Store, rng *rand.Rand, n int) error {
+// runRandomOps does n random things with s and keeps the book; it ends with the first error.
+func (p *storeModel) runRandomOps(s *Store, rng *rand.Rand, n int) error {
 	for range n {
 		var err error
 		switch rng.IntN(10) {
 		case 0, 1:
-			err = p.lease(s, rng)
+			err = p.leaseRandom(s, rng)
 		case 2:
-			err = p.remove(s, rng)
+			err = p.removeRandom(s, rng)
 		default:
-			err = p.put(s, rng)
+			err = p.putRandom(s, rng)
 		}
 		if err != nil {
 			return err
@@ -52,13 +52,15 @@ func (p *promises) work(s *Store, rng *rand.Rand, n int) error {
 	return nil
 }
 
-// some returns bytes that are often the same, of one to seven sectors.
-func some(rng *rand.Rand) []byte { return bytes.Repeat([]byte{byte(rng.IntN(30))}, 1+100*rng.IntN(30)) }
+// randomContent returns bytes that are often the same, of one to seven sectors.
+func randomContent(rng *rand.Rand) []byte {
+	return bytes.Repeat([]byte{byte(rng.IntN(30))}, 1+100*rng.IntN(30))
+}
 
-func (p *promises) put(s *Store, rng *rand.Rand) error {
-	b := some(rng)
+func (p *storeModel) putRandom(s *Store, rng *rand.Rand) error {
+	b := randomContent(rng)
 	h := Sum(b)
-	p.tried[h] = b
+	p.attempted[h] = b
 	if _, err := s.Put(b); err != nil {
 		return err
 	}
@@ -66,24 +68,24 @@ func (p *promises) put(s *Store, rng *rand.Rand) error {
 	return nil
 }
 
-func (p *promises) remove(s *Store, rng *rand.Rand) error {
+func (p *storeModel) removeRandom(s *Store, rng *rand.Rand) error {
 	hs := slices.SortedFunc(maps.Keys(p.chunks), Hash.Compare)
 	if len(hs) == 0 {
 		return nil
 	}
 	h := hs[rng.IntN(len(hs))]
 	if p.leases[h] > 0 {
-		if err := remove(s, h); !errors.Is(err, ErrLeased) {
+		if err := markAndRemove(s, h); !errors.Is(err, ErrLeased) {
 			return fmt.Errorf("removed a leased chunk: %w", err)
 		}
 		return nil
 	}
 	delete(p.chunks, h)
-	return remove(s, h)
+	return markAndRemove(s, h)
 }
 
-func (p *promises) lease(s *Store, rng *rand.Rand) error {
-	hs := []Hash{Sum(some(rng)), Sum(some(rng))}
+func (p *storeModel) leaseRandom(s *Store, rng *rand.Rand) error {
+	hs := []Hash{Sum(randomContent(rng)), Sum(randomContent(rng))}
 	have, err := s.Lease(hs, 1000)
 	if err != nil {
 		return err
@@ -91,14 +93,14 @@ func (p *promises) lease(s *Store, rng *rand.Rand) error {
 	for i, h := range hs {
 		p.leases[h] = 1000
 		if have[i] {
-			p.chunks[h] = p.tried[h]
+			p.chunks[h] = p.attempted[h]
 		}
 	}
 	return nil
 }
 
-// check compares what is on the disk with what was promised.
-func (p *promises) check(t *testing.T, d *vfstest.Disk, s *Store) {
+// checkStore compares what is on the disk with what was promised.
+func (p *storeModel) checkStore(t *testing.T, d *vfstest.Disk, s *Store) {
 	t.Helper()
 	for h, want := range p.chunks {
 		if got, err := s.Get(h); err != nil || !bytes.Equal(got, want) {
@@ -106,14 +108,14 @@ func (p *promises) check(t *testing.T, d *vfstest.Disk, s *Store) {
 		}
 	}
 	for h := range p.leases {
-		if !s.Leased(h) {
+		if !s.IsLeased(h) {
 			t.Errorf("confirmed lease of %v is lost", h)
 		}
 	}
 	n := 0
 	for h := range s.All() {
 		n++
-		if got, err := s.Get(h); err != nil || !bytes.Equal(got, p.tried[h]) {
+		if got, err := s.Get(h); err != nil || !bytes.Equal(got, p.attempted[h]) {
 			t.Errorf("%v: got %d bytes, %v", h, len(got), err)
 		}
 	}
@@ -122,36 +124,36 @@ func (p *promises) check(t *testing.T, d *vfstest.Disk, s *Store) {
 	}
 	for i := range 256 {
 		names, _ := d.ReadDir(path.Join("chunks", fmt.Sprintf("%02x", i)))
-		if slices.ContainsFunc(names, func(s string) bool { return strings.HasSuffix(s, statedir.DotNew) }) {
+		if slices.ContainsFunc(names, func(s string) bool { return strings.HasSuffix(s, statedir.SuffixNew) }) {
 			t.Errorf("left behind: %v", names)
 		}
 	}
 }
 
-// crash runs rounds of work, each ended by a power cut at a drawn operation,
+// runPowerCutRounds runs rounds of work, each ended by a power cut at a drawn operation,
 // and checks after each.
-func crash(t *testing.T, seed uint64, rounds int) {
+func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	d, p, c := vfstest.New(seed), newPromises(), &clock{1}
-	d.Garbage(seed%2 == 0)
+	d, p, c := vfstest.New(seed), newStoreModel(), &fakeClock{1}
+	d.SetGarbageOnPowerCut(seed%2 == 0)
 	if err := d.MkdirAll("chunks"); err != nil {
 		t.Fatal(err)
 	}
 	for round := range rounds {
-		d.CutAt(1 + rng.IntN(120))
-		s, err := Open(diskConfig(d, c))
+		d.CutPowerAt(1 + rng.IntN(120))
+		s, err := Open(simulatedDiskConfig(d, c))
 		if err == nil {
-			err = p.work(s, rng, 40)
+			err = p.runRandomOps(s, rng, 40)
 		}
 		if err != nil && !errors.Is(err, vfstest.ErrPowerCut) {
 			t.Fatalf("seed %d, round %d: %v", seed, round, err)
 		}
 		d.Restart()
-		s, err = Open(diskConfig(d, c))
+		s, err = Open(simulatedDiskConfig(d, c))
 		if err != nil {
 			t.Fatalf("seed %d, round %d: %v", seed, round, err)
 		}
-		p.check(t, d, s)
+		p.checkStore(t, d, s)
 		if t.Failed() {
 			t.Fatalf("seed %d, round %d: %v", seed, round, d)
 		}
@@ -160,25 +162,25 @@ func crash(t *testing.T, seed uint64, rounds int) {
 
 // What was confirmed survives a power cut at any operation, again and again, and
 // nothing that was not put is ever read.
-func TestConfirmedChunksAndLeasesSurvivePowerCuts(t *testing.T) {
+func TestStore_ChunksAndLeasesSurvivePowerCuts(t *testing.T) {
 	for seed := range uint64(60) {
-		crash(t, seed, 5)
+		runPowerCutRounds(t, seed, 5)
 	}
 }
 
 // The test above must notice a disk that does not keep its word.
-func TestTheCrashTestCanFail(t *testing.T) {
-	d, c := vfstest.New(1), &clock{1}
-	d.LyingSync(true)
+func TestStore_LosesChunksIfDiskIgnoresSyncs(t *testing.T) {
+	d, c := vfstest.New(1), &fakeClock{1}
+	d.SetIgnoreSyncs(true)
 	lost := 0
 	for i := range 20 {
-		s, err := Open(diskConfig(d, c))
+		s, err := Open(simulatedDiskConfig(d, c))
 		if err != nil {
 			t.Fatal(err)
 		}
 		h := mustPut(t, s, []byte{byte(i)})
 		d.Restart()
-		if s, err = Open(diskConfig(d, c)); err != nil {
+		if s, err = Open(simulatedDiskConfig(d, c)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := s.Get(h); err != nil {
@@ -190,32 +192,32 @@ func TestTheCrashTestCanFail(t *testing.T) {
 	}
 }
 
-func TestAFullDisk(t *testing.T) {
-	for room := int64(0); room <= 12*vfstest.Sector; room += vfstest.Sector {
-		d, c := vfstest.New(uint64(room)), &clock{1}
-		s, err := Open(diskConfig(d, c))
+func TestStore_FullDiskRejectsWritesWithoutLoss(t *testing.T) {
+	for freeBytes := int64(0); freeBytes <= 12*vfstest.SectorSize; freeBytes += vfstest.SectorSize {
+		d, c := vfstest.New(uint64(freeBytes)), &fakeClock{1}
+		s, err := Open(simulatedDiskConfig(d, c))
 		if err != nil {
 			t.Fatal(err)
 		}
 		kept := mustPut(t, s, []byte("kept"))
-		d.SetCapacity(d.Used() + room)
+		d.SetCapacity(d.UsedBytes() + freeBytes)
 		refused := 0
 		for i := range 8 {
-			if _, err := s.Put(bytes.Repeat([]byte{byte(i)}, 3*vfstest.Sector)); err != nil {
-				if !errors.Is(err, ErrFull) || !errors.Is(err, syscall.ENOSPC) {
-					t.Fatalf("%d bytes of room: %v", room, err)
+			if _, err := s.Put(bytes.Repeat([]byte{byte(i)}, 3*vfstest.SectorSize)); err != nil {
+				if !errors.Is(err, ErrDiskFull) || !errors.Is(err, syscall.ENOSPC) {
+					t.Fatalf("%d bytes of room: %v", freeBytes, err)
 				}
 				refused++
 			}
 		}
 		if n, _ := s.Usage(); n != 1+8-refused || refused < 3 {
-			t.Errorf("%d bytes of room: %d chunks are here, %d were refused", room, n, refused)
+			t.Errorf("%d bytes of room: %d chunks are here, %d were refused", freeBytes, n, refused)
 		}
-		if _, err := s.Lease(many(200), 1000); room < 8*vfstest.Sector && refused == 8 && !errors.Is(err, ErrFull) {
-			t.Errorf("%d bytes of room: lease: %v", room, err)
+		if _, err := s.Lease(distinctHashes(200), 1000); freeBytes < 8*vfstest.SectorSize && refused == 8 && !errors.Is(err, ErrDiskFull) {
+			t.Errorf("%d bytes of room: lease: %v", freeBytes, err)
 		}
-		d.SetCapacity(d.Used())
-		if s, err = Open(diskConfig(d, c)); err != nil {
+		d.SetCapacity(d.UsedBytes())
+		if s, err = Open(simulatedDiskConfig(d, c)); err != nil {
 			t.Fatalf("open on a full disk: %v", err)
 		}
 		if _, err := s.Get(kept); err != nil {
@@ -223,11 +225,11 @@ func TestAFullDisk(t *testing.T) {
 		}
 		d.SetCapacity(0)
 		mustPut(t, s, []byte("room again"))
-		mustLease(t, s, 1000, many(200)...) // more than a block
+		mustLease(t, s, 1000, distinctHashes(200)...) // more than a block
 	}
 }
 
-func many(n int) (hs []Hash) {
+func distinctHashes(n int) (hs []Hash) {
 	for i := range n {
 		hs = append(hs, Sum(fmt.Append(nil, i)))
 	}
@@ -235,44 +237,44 @@ func many(n int) (hs []Hash) {
 }
 
 // An operation that fails confirms nothing, and takes nothing away.
-func TestEveryOperationMayFail(t *testing.T) {
+func TestStore_SurvivesIOErrorAtAnyOperation(t *testing.T) {
 	for n := 1; n < 60; n++ {
-		d, c, p := vfstest.New(uint64(n)), &clock{1}, newPromises()
-		s, err := Open(diskConfig(d, c))
+		d, c, p := vfstest.New(uint64(n)), &fakeClock{1}, newStoreModel()
+		s, err := Open(simulatedDiskConfig(d, c))
 		if err != nil {
 			t.Fatal(err)
 		}
 		rng := rand.New(rand.NewPCG(uint64(n), 2))
 		d.FailAt(n, syscall.EIO)
 		for range 40 {
-			if err := p.work(s, rng, 1); err != nil && !errors.Is(err, syscall.EIO) && !errors.Is(err, ErrStopped) {
+			if err := p.runRandomOps(s, rng, 1); err != nil && !errors.Is(err, syscall.EIO) && !errors.Is(err, ErrStopped) {
 				t.Fatalf("operation %d: %v", n, err)
 			}
 		}
 		d.Restart()
-		if s, err = Open(diskConfig(d, c)); err != nil {
+		if s, err = Open(simulatedDiskConfig(d, c)); err != nil {
 			t.Fatalf("operation %d: %v", n, err)
 		}
-		p.check(t, d, s)
+		p.checkStore(t, d, s)
 	}
 }
 
-func TestRotIsFoundWhereverItStrikes(t *testing.T) {
-	d, c := vfstest.New(3), &clock{1}
-	s, err := Open(diskConfig(d, c))
+func TestGet_DetectsEveryBitFlip(t *testing.T) {
+	d, c := vfstest.New(3), &fakeClock{1}
+	s, err := Open(simulatedDiskConfig(d, c))
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := []byte("sixteen bytes ok")
 	for bit := range 8 * len(b) {
 		h := mustPut(t, s, b)
-		if err := d.Flip(s.folder(h).name(h), int64(bit/8), uint(bit%8)); err != nil {
+		if err := d.FlipBit(s.prefixDirOf(h).chunkPath(h), int64(bit/8), uint(bit%8)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := s.Get(h); !errors.Is(err, ErrDamaged) {
 			t.Fatalf("bit %d: %v", bit, err)
 		}
-		if _, err := d.OpenFile(s.folder(h).name(h), 0); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := d.OpenFile(s.prefixDirOf(h).chunkPath(h), 0); !errors.Is(err, fs.ErrNotExist) {
 			t.Fatalf("bit %d: still in its place: %v", bit, err)
 		}
 	}

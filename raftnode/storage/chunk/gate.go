@@ -2,46 +2,46 @@ package chunk
 
 import "fmt"
 
-// Gate is asked before a chunk of n bytes is written that is not here. Its error refuses the chunk; else done is told how it went.
-type Gate func(h Hash, n int64) (done func(stored bool), err error)
+// WriteGate is asked before a chunk of n bytes is written that is not here. Its error refuses the chunk; else done is told how it went.
+type WriteGate func(h Hash, n int64) (done func(stored bool), err error)
 
-func open(Hash, int64) (func(bool), error) { return func(bool) {}, nil }
+func admitAll(Hash, int64) (func(bool), error) { return func(bool) {}, nil }
 
-// Entrance is a way into a Store.
-type Entrance struct {
-	s    *Store
-	gate Gate
+// GatedWriter is a way into a Store.
+type GatedWriter struct {
+	store *Store
+	gate  WriteGate
 }
 
-// Through returns the way that leads through a gate.
-func (s *Store) Through(gate Gate) Entrance { return Entrance{s, gate} }
+// WithGate returns the way that leads through a gate.
+func (s *Store) WithGate(gate WriteGate) GatedWriter { return GatedWriter{s, gate} }
 
 // Put is Store.Put.
-func (e Entrance) Put(b []byte) (Hash, error) {
-	c := checksumOf(b)
+func (e GatedWriter) Put(b []byte) (Hash, error) {
+	c := computeContentCRC(b)
 	h := Sum(b)
-	isNew := func(h Hash, n int64) (func(bool), error) {
-		if n < Size { // a file of many chunks would crowd out the small ones
-			e.s.news.add(h)
+	trackAndAdmit := func(h Hash, n int64) (func(bool), error) {
+		if n < MaxSize { // a file of many chunks would crowd out the small ones
+			e.store.recentlyAdded.add(h)
 		}
 		return e.gate(h, n)
 	}
-	if err := e.s.put(h, b, isNew); err != nil {
+	if err := e.store.put(h, b, trackAndAdmit); err != nil {
 		return Hash{}, fmt.Errorf("put chunk: %w", err)
 	}
-	e.s.stampChunk(h, c)
+	e.store.labelNewChunk(h, c)
 	return h, nil
 }
 
 // PutNamed is Store.PutNamed.
-func (e Entrance) PutNamed(h Hash, b []byte) error {
-	c := checksumOf(b)
+func (e GatedWriter) PutNamed(h Hash, b []byte) error {
+	c := computeContentCRC(b)
 	if Sum(b) != h {
-		return fmt.Errorf("put chunk %v: %w", h, ErrContent)
+		return fmt.Errorf("put chunk %v: %w", h, ErrInvalidContent)
 	}
-	if err := e.s.put(h, b, e.gate); err != nil {
+	if err := e.store.put(h, b, e.gate); err != nil {
 		return fmt.Errorf("put chunk %v: %w", h, err)
 	}
-	e.s.stampChunk(h, c)
+	e.store.labelNewChunk(h, c)
 	return nil
 }

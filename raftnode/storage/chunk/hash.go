@@ -8,8 +8,8 @@ import (
 	"fmt"
 )
 
-// Size is the most bytes that a chunk holds: 1 MiB.
-const Size = 1 << 20
+// MaxSize is the most bytes that a chunk holds: 1 MiB.
+const MaxSize = 1 << 20
 
 // Hash names a chunk: the SHA-256 of its bytes. As text it is 64 lower-case hex
 // digits, in CBOR a byte string of 32 bytes.
@@ -51,20 +51,20 @@ func (h *Hash) UnmarshalText(b []byte) (err error) {
 	return err
 }
 
-// cborHead is the head of a CBOR byte string of 32 bytes (RFC 8949 §3.1).
-var cborHead = [...]byte{0x58, sha256.Size}
+// cborHashHeader is the head of a CBOR byte string of 32 bytes (RFC 8949 §3.1).
+var cborHashHeader = [...]byte{0x58, sha256.Size}
 
 // MarshalCBOR returns the hash as a byte string.
 func (h Hash) MarshalCBOR() ([]byte, error) {
-	return append(append(make([]byte, 0, len(cborHead)+len(h)), cborHead[:]...), h[:]...), nil
+	return append(append(make([]byte, 0, len(cborHashHeader)+len(h)), cborHashHeader[:]...), h[:]...), nil
 }
 
 // UnmarshalCBOR accepts a byte string of exactly 32 bytes. (Left to the codec, a
 // shorter string or an array of numbers would pass too, and one hash would have many encodings.)
 func (h *Hash) UnmarshalCBOR(b []byte) error {
-	if len(b) != len(cborHead)+len(h) || [len(cborHead)]byte(b) != cborHead {
+	if len(b) != len(cborHashHeader)+len(h) || [len(cborHashHeader)]byte(b) != cborHashHeader {
 		return fmt.Errorf("%w: %d bytes of CBOR", errBadHash, len(b))
 	}
-	copy(h[:], b[len(cborHead):])
+	copy(h[:], b[len(cborHashHeader):])
 	return nil
 }

@@ -15,7 +15,7 @@ func TestSumIsSHA256(t *testing.T) {
 	}
 }
 
-func TestHashTextGoesRound(t *testing.T) {
+func TestHash_TextRoundTrip(t *testing.T) {
 	h := Sum([]byte("x"))
 	text, _ := h.MarshalText()
 	var got Hash
@@ -29,7 +29,7 @@ func TestHashTextGoesRound(t *testing.T) {
 	}
 }
 
-func TestHashHasOneEncoding(t *testing.T) {
+func TestHash_HasSingleCBOREncoding(t *testing.T) {
 	h := Sum([]byte("x"))
 	b := wire.MustMarshal(h)
 	if got, want := hex.EncodeToString(b), "5820"+h.String(); got != want {

@@ -14,15 +14,15 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// clock is a clock that a test turns by hand.
-type clock struct{ ms int64 }
+// fakeClock is a clock that a test turns by hand.
+type fakeClock struct{ unixMillis int64 }
 
-func (c *clock) now() time.Time { return time.UnixMilli(c.ms) }
+func (c *fakeClock) now() time.Time { return time.UnixMilli(c.unixMillis) }
 
-func openLeased(t *testing.T, dir string, c *clock) *Store {
+func openStoreWithClock(t *testing.T, dir string, c *fakeClock) *Store {
 	cfg := testConfig(t, dir)
 	cfg.Now = c.now
-	return openTest(t, cfg)
+	return openTestStore(t, cfg)
 }
 
 func mustLease(t *testing.T, s *Store, until int64, hs ...Hash) []bool {
@@ -34,99 +34,99 @@ func mustLease(t *testing.T, s *Store, until int64, hs ...Hash) []bool {
 	return have
 }
 
-func TestALeasedChunkIsNotRemoved(t *testing.T) {
-	dir, c := t.TempDir(), &clock{1000}
-	s := openLeased(t, dir, c)
-	here, coming := mustPut(t, s, []byte("here")), Sum([]byte("coming"))
-	if got := mustLease(t, s, 2000, here, coming); !slices.Equal(got, []bool{true, false}) {
+func TestLease_PreventsRemoval(t *testing.T) {
+	dir, c := t.TempDir(), &fakeClock{1000}
+	s := openStoreWithClock(t, dir, c)
+	present, expected := mustPut(t, s, []byte("here")), Sum([]byte("coming"))
+	if got := mustLease(t, s, 2000, present, expected); !slices.Equal(got, []bool{true, false}) {
 		t.Errorf("have %v", got)
 	}
-	mustLease(t, s, 1500, here) // a lease gets no shorter
+	mustLease(t, s, 1500, present) // a lease gets no shorter
 	mustPut(t, s, []byte("coming"))
 
-	s = openLeased(t, dir, c)
-	for _, h := range []Hash{here, coming} {
-		if err := remove(s, h); !errors.Is(err, ErrLeased) || !s.Leased(h) {
+	s = openStoreWithClock(t, dir, c)
+	for _, h := range []Hash{present, expected} {
+		if err := markAndRemove(s, h); !errors.Is(err, ErrLeased) || !s.IsLeased(h) {
 			t.Errorf("remove: %v", err)
 		}
 	}
-	c.ms = 2000
-	for _, h := range []Hash{here, coming} {
-		if err := remove(s, h); err != nil || s.Leased(h) || s.Has(h) {
+	c.unixMillis = 2000
+	for _, h := range []Hash{present, expected} {
+		if err := markAndRemove(s, h); err != nil || s.IsLeased(h) || s.Has(h) {
 			t.Errorf("remove at the end: %v", err)
 		}
 	}
 }
 
-func TestALeaseOutlivesATornRecord(t *testing.T) {
-	dir, c := t.TempDir(), &clock{1000}
-	s := openLeased(t, dir, c)
+func TestLease_SurvivesTornRecord(t *testing.T) {
+	dir, c := t.TempDir(), &fakeClock{1000}
+	s := openStoreWithClock(t, dir, c)
 	a, b := Hash{1}, Hash{2}
 	mustLease(t, s, 2000, a)
 	mustLease(t, s, 2000, b)
 	name := filepath.Join(dir, "leases")
 	raw, err := os.ReadFile(name)
-	if err != nil || len(raw) != 2*leaseBlock {
+	if err != nil || len(raw) != 2*leaseBlockSize {
 		t.Fatalf("%d bytes, %v", len(raw), err)
 	}
 	for cut := 0; cut < len(raw); cut += 1 + cut%97 {
 		if err := os.WriteFile(name, raw[:cut], 0o600); err != nil {
 			t.Fatal(err)
 		}
-		s := openLeased(t, dir, c)
-		if got, want := s.Leased(a), cut >= leaseSize; got != want {
+		s := openStoreWithClock(t, dir, c)
+		if got, want := s.IsLeased(a), cut >= leaseRecordSize; got != want {
 			t.Fatalf("cut to %d: leased %v", cut, got)
 		}
 		mustLease(t, s, 2000, b)
-		if s := openLeased(t, dir, c); !s.Leased(b) {
+		if s := openStoreWithClock(t, dir, c); !s.IsLeased(b) {
 			t.Fatalf("cut to %d: a later lease is lost", cut)
 		}
 	}
 }
 
-func TestTheLeaseFileStaysSmall(t *testing.T) {
-	dir, c := t.TempDir(), &clock{0}
-	s := openLeased(t, dir, c)
+func TestLease_FileStaysSmall(t *testing.T) {
+	dir, c := t.TempDir(), &fakeClock{0}
+	s := openStoreWithClock(t, dir, c)
 	for i := range 20 {
-		c.ms = int64(i) * 100
+		c.unixMillis = int64(i) * 100
 		var hs []Hash
 		for j := range 1000 {
 			hs = append(hs, Sum(fmt.Append(nil, i, j)))
 		}
-		mustLease(t, s, c.ms+100, hs...)
+		mustLease(t, s, c.unixMillis+100, hs...)
 	}
 	fi, err := os.Stat(filepath.Join(dir, "leases"))
-	if limit := int64(2 * leaseSlack * leaseBlock); err != nil || fi.Size() > limit {
+	if limit := int64(2 * compactionSlackBlocks * leaseBlockSize); err != nil || fi.Size() > limit {
 		t.Errorf("%d bytes, want at most %d; %v", fi.Size(), limit, err)
 	}
-	if len(s.leases.ends) > 10_000 {
-		t.Errorf("%d leases in memory", len(s.leases.ends))
+	if len(s.leases.expiryByHash) > 10_000 {
+		t.Errorf("%d leases in memory", len(s.leases.expiryByHash))
 	}
 }
 
 func FuzzParseLease(f *testing.F) {
-	f.Add(appendLease(nil, Hash{1}, 5))
+	f.Add(appendLeaseRecord(nil, Hash{1}, 5))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		h, end, ok := parseLease(b)
-		if ok && !slices.Equal(appendLease(nil, h, end), b) {
+		h, end, ok := parseLeaseRecord(b)
+		if ok && !slices.Equal(appendLeaseRecord(nil, h, end), b) {
 			t.Errorf("%x: another encoding of %v until %d", b, h, end)
 		}
 	})
 }
 
-// badSectors is a disk on which no list can be read.
-type badSectors struct{ vfs.OS }
+// unreadableListsFS is a disk on which no list can be read.
+type unreadableListsFS struct{ vfs.OS }
 
-func (d badSectors) OpenFile(name string, flag int) (vfs.File, error) {
-	if base := filepath.Base(name); base == statedir.Leases || base == statedir.Condemned {
+func (d unreadableListsFS) OpenFile(name string, flag int) (vfs.File, error) {
+	if base := filepath.Base(name); base == statedir.LeasesFile || base == statedir.UnreferencedChunksFile {
 		return nil, syscall.EIO
 	}
 	return d.OS.OpenFile(name, flag)
 }
 
-func TestListsThatCannotBeReadEndNoStart(t *testing.T) {
+func TestOpen_ToleratesUnreadableLeaseAndGarbageFiles(t *testing.T) {
 	cfg := testConfig(t, t.TempDir())
-	cfg.FS = badSectors{}
+	cfg.FS = unreadableListsFS{}
 	s, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)

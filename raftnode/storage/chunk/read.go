@@ -8,16 +8,16 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// large is from how many bytes on a chunk is read into a buffer that serves again, and has a stamp.
-const large = Size / 4
+// minLargeChunkSize is from how many bytes on a chunk is read into a buffer that serves again, and has a stamp.
+const minLargeChunkSize = MaxSize / 4
 
 // Get returns the chunk, verified: by its stamp, or else by its name. ErrMissing when it is not here; ErrDamaged,
 // once, when it had rotted. The bytes are the caller's, who may Recycle them.
 func (s *Store) Get(h Hash) ([]byte, error) {
-	s.reads.Add(1)
-	b, err := s.readFrom(h, quickly)
+	s.accessCount.Add(1)
+	b, err := s.readChunk(h, verifyByCRC)
 	if errors.Is(err, ErrDamaged) {
-		b, err = s.setAside(h)
+		b, err = s.quarantine(h)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("get chunk %v: %w", h, err)
@@ -25,70 +25,70 @@ func (s *Store) Get(h Hash) ([]byte, error) {
 	return b, nil
 }
 
-// Recycle takes the bytes of a chunk that nobody looks at any more, to read another one into them.
+// RecycleBuffer takes the bytes of a chunk that nobody looks at any more, to read another one into them.
 // To leave them to the garbage collector costs as much as reading and sending them.
-func (s *Store) Recycle(b []byte) {
-	if cap(b) == Size {
-		s.buffers.Put((*[Size]byte)(b[:Size]))
+func (s *Store) RecycleBuffer(b []byte) {
+	if cap(b) == MaxSize {
+		s.bufferPool.Put((*[MaxSize]byte)(b[:MaxSize]))
 	}
 }
 
-func (s *Store) buffer(size int64) []byte {
-	if size < large {
+func (s *Store) allocBuffer(size int64) []byte {
+	if size < minLargeChunkSize {
 		return make([]byte, size)
 	}
-	if b, ok := s.buffers.Get().(*[Size]byte); ok {
+	if b, ok := s.bufferPool.Get().(*[MaxSize]byte); ok {
 		return b[:size]
 	}
-	return make([]byte, size, Size)
+	return make([]byte, size, MaxSize)
 }
 
-// care says how hard a read looks.
-type care int
+// verifyMode says how hard a read looks.
+type verifyMode int
 
 const (
-	quickly  care = iota // a stamp that fits will do
-	byName               // the SHA-256 decides
-	fromDisk             // the same, of what the disk itself has
+	verifyByCRC          verifyMode = iota // a stamp that fits will do
+	verifyByHash                           // the SHA-256 decides
+	verifyByHashUncached                   // the same, of what the disk itself has
 )
 
-func (s *Store) read(h Hash) ([]byte, error) { return s.readFrom(h, byName) }
+func (s *Store) readVerified(h Hash) ([]byte, error) { return s.readChunk(h, verifyByHash) }
 
-// readFrom reads a chunk. One that proves to be whole by its name has the right stamp afterwards.
-func (s *Store) readFrom(h Hash, how care) ([]byte, error) {
-	f, err := s.cfg.FS.OpenFile(s.folder(h).name(h), os.O_RDONLY)
+// readChunk reads a chunk. One that proves to be whole by its name has the right stamp afterwards.
+func (s *Store) readChunk(h Hash, mode verifyMode) ([]byte, error) {
+	f, err := s.cfg.FS.OpenFile(s.prefixDirOf(h).chunkPath(h), os.O_RDONLY)
 	if err != nil {
-		return nil, asMissing(err)
+		return nil, mapNotExist(err)
 	}
 	defer f.Close()
-	if how == fromDisk {
+	if mode == verifyByHashUncached {
 		dropCache(f)
 		defer dropCache(f)
 	}
-	b, err := readInto(f, Size, s.buffer)
+	b, err := readIntoBuffer(f, MaxSize, s.allocBuffer)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	stamp := checksumOf(b).stamp(h)
-	stamped := stamp.isOn(f)
-	if stamped && how == quickly {
+	label := computeContentCRC(b).label(h)
+	hasLabel := label.matchesFile(f)
+	if hasLabel && mode == verifyByCRC {
 		return b, nil
 	}
 	if Sum(b) != h {
 		return nil, ErrDamaged
 	}
-	if !stamped {
-		s.stampFile(f, stamp)
+	if !hasLabel {
+		s.setCRCLabel(f, label)
 	}
 	return b, nil
 }
 
 // readAll reads a file of at most limit bytes.
 func readAll(f vfs.File, limit int64) ([]byte, error) {
-	return readInto(f, limit, func(size int64) []byte { return make([]byte, size) })
+	return readIntoBuffer(f, limit, func(size int64) []byte { return make([]byte, size) })
 }
 
-func readInto(f vfs.File, limit int64, buffer func(size int64) []byte) ([]byte, error) {
+func readIntoBuffer(f vfs.File, limit int64, buffer func(size int64) []byte) ([]byte, error) {
 	size, err := f.Size()
 	if err != nil {
 		return nil, err

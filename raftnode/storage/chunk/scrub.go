@@ -14,54 +14,56 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// losses is the chunks that were found damaged and set aside, until somebody asks.
-type losses struct {
-	mu   sync.Mutex
-	lost map[Hash]bool
-	news chan struct{} // holds a token while lost is not empty
+// corruptChunkSet is the chunks that were found damaged and set aside, until somebody asks.
+type corruptChunkSet struct {
+	mu     sync.Mutex
+	hashes map[Hash]bool
+	notify chan struct{} // holds a token while lost is not empty
 }
 
-func newLosses() *losses { return &losses{lost: map[Hash]bool{}, news: make(chan struct{}, 1)} }
+func newCorruptChunkSet() *corruptChunkSet {
+	return &corruptChunkSet{hashes: map[Hash]bool{}, notify: make(chan struct{}, 1)}
+}
 
-func (l *losses) add(h Hash) {
+func (l *corruptChunkSet) add(h Hash) {
 	l.mu.Lock()
-	l.lost[h] = true
+	l.hashes[h] = true
 	l.mu.Unlock()
 	select {
-	case l.news <- struct{}{}:
+	case l.notify <- struct{}{}:
 	default:
 	}
 }
 
-// Lost has a token while TakeLost has something to return.
-func (s *Store) Lost() <-chan struct{} { return s.losses.news }
+// CorruptionDetected has a token while TakeCorrupt has something to return.
+func (s *Store) CorruptionDetected() <-chan struct{} { return s.corrupt.notify }
 
-// TakeLost returns the chunks that were found damaged since the last call, whoever
+// TakeCorrupt returns the chunks that were found damaged since the last call, whoever
 // read them, in the order of their names. They are missing since.
-func (s *Store) TakeLost() []Hash {
-	l := s.losses
+func (s *Store) TakeCorrupt() []Hash {
+	l := s.corrupt
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	hs := slices.SortedFunc(maps.Keys(l.lost), Hash.Compare)
-	clear(l.lost)
+	hs := slices.SortedFunc(maps.Keys(l.hashes), Hash.Compare)
+	clear(l.hashes)
 	return hs
 }
 
-// Reads counts the chunks that were put and got since Open: who wants to leave the
+// AccessCount counts the chunks that were put and got since Open: who wants to leave the
 // disk to people looks whether it grows.
-func (s *Store) Reads() uint64 { return s.reads.Load() }
+func (s *Store) AccessCount() uint64 { return s.accessCount.Load() }
 
 // Verify reads a chunk from the disk itself, as far as the system allows, holds it against its name, and
 // returns its size in bytes. ErrMissing and ErrDamaged are those of Get.
 func (s *Store) Verify(h Hash) (size int64, err error) {
-	b, err := s.readFrom(h, fromDisk)
+	b, err := s.readChunk(h, verifyByHashUncached)
 	if errors.Is(err, ErrDamaged) {
-		b, err = s.setAside(h)
+		b, err = s.quarantine(h)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("verify chunk %v: %w", h, err)
 	}
-	s.Recycle(b)
+	s.RecycleBuffer(b)
 	return int64(len(b)), nil
 }
 
@@ -73,11 +75,11 @@ func dropCache(f vfs.File) {
 	}
 }
 
-// After visits the chunks whose names are above h, as All does.
-func (s *Store) After(h Hash) iter.Seq[Hash] {
+// AllAfter visits the chunks whose names are above h, as All does.
+func (s *Store) AllAfter(h Hash) iter.Seq[Hash] {
 	return func(yield func(Hash) bool) {
-		for i := int(h[0]); i < len(s.fanout); i++ {
-			for _, next := range s.listed(i) {
+		for i := int(h[0]); i < len(s.prefixDirs); i++ {
+			for _, next := range s.listPrefixDir(i) {
 				if next.Compare(h) > 0 && !yield(next) {
 					return
 				}
@@ -86,18 +88,18 @@ func (s *Store) After(h Hash) iter.Seq[Hash] {
 	}
 }
 
-// Newest returns the chunks that were written last before Open, up to so long before the newest of them:
+// RecentlyWritten returns the chunks that were written last before Open, up to so long before the newest of them:
 // those that a disk may have lost which confirms what it has not written. It is to be asked once; it looks
 // at every file, and finds none on a file system that cannot tell, or when ctx ends.
-func (s *Store) Newest(ctx context.Context, within time.Duration) []Hash {
+func (s *Store) RecentlyWritten(ctx context.Context, within time.Duration) []Hash {
 	written := map[Hash]time.Time{}
 	var newest time.Time
 	for h := range s.All() {
 		if ctx.Err() != nil {
 			return nil
 		}
-		t := s.written(h)
-		if fresh := s.fresh.Load(); t.IsZero() || fresh != nil && has(fresh, h) {
+		t := s.modTime(h)
+		if fresh := s.writtenSinceOpen.Load(); t.IsZero() || fresh != nil && syncMapContains(fresh, h) {
 			continue
 		}
 		if t.After(newest) {
@@ -107,33 +109,33 @@ func (s *Store) Newest(ctx context.Context, within time.Duration) []Hash {
 			written[h] = t
 		}
 	}
-	s.fresh.Store(nil)
+	s.writtenSinceOpen.Store(nil)
 	maps.DeleteFunc(written, func(_ Hash, t time.Time) bool { return newest.Sub(t) > within })
 	return slices.SortedFunc(maps.Keys(written), Hash.Compare)
 }
 
-func has(m *sync.Map, h Hash) bool {
+func syncMapContains(m *sync.Map, h Hash) bool {
 	_, ok := m.Load(h)
 	return ok
 }
 
-// written returns when a chunk was written, zero when nobody can tell.
-func (s *Store) written(h Hash) (t time.Time) {
-	f, err := s.cfg.FS.OpenFile(s.folder(h).name(h), os.O_RDONLY)
+// modTime returns when a chunk was written, zero when nobody can tell.
+func (s *Store) modTime(h Hash) (t time.Time) {
+	f, err := s.cfg.FS.OpenFile(s.prefixDirOf(h).chunkPath(h), os.O_RDONLY)
 	if err != nil {
 		return t
 	}
 	defer f.Close()
-	if w, ok := f.(interface{ Written() (time.Time, error) }); ok {
-		t, _ = w.Written() // zero with an error
+	if w, ok := f.(interface{ ModTime() (time.Time, error) }); ok {
+		t, _ = w.ModTime() // zero with an error
 	}
 	return t
 }
 
-func (s *Store) listed(i int) []Hash {
-	hs, err := s.fanout[i].list(s.cfg.FS)
+func (s *Store) listPrefixDir(i int) []Hash {
+	hs, err := s.prefixDirs[i].listChunks(s.cfg.FS)
 	if err != nil {
-		s.cfg.Logger.Warn("chunk folder unreadable", "dir", s.fanout[i].path, "err", err)
+		s.cfg.Logger.Warn("chunk folder unreadable", "dir", s.prefixDirs[i].path, "err", err)
 	}
 	return hs
 }

@@ -11,10 +11,10 @@ import (
 )
 
 // A file may be checked while it is read and written, and is whole.
-func TestCheckBesideWrites(t *testing.T) {
-	s := newStore(t)
-	apply(t, s, 1, "a=1")
-	flush(t, s)
+func TestCheck_RunsConcurrentlyWithWrites(t *testing.T) {
+	s := newTestStore(t)
+	mustApply(t, s, 1, "a=1")
+	mustFlush(t, s)
 	if err := s.Check(t.Context()); err != nil { // all in the root page
 		t.Fatal(err)
 	}
@@ -22,9 +22,9 @@ func TestCheckBesideWrites(t *testing.T) {
 	wg.Go(func() {
 		for i := range 60 {
 			for j := range 4 {
-				apply(t, s, uint64(2+4*i+j), fmt.Sprintf("%d=%s", (i*7+j)%50, strings.Repeat("x", 100*j+i*20)))
+				mustApply(t, s, uint64(2+4*i+j), fmt.Sprintf("%d=%s", (i*7+j)%50, strings.Repeat("x", 100*j+i*20)))
 			}
-			flush(t, s)
+			mustFlush(t, s)
 		}
 	})
 	for range 60 {
@@ -37,15 +37,15 @@ func TestCheckBesideWrites(t *testing.T) {
 }
 
 // What rots while the store is open is found; the store goes on.
-func TestCheckFindsRot(t *testing.T) {
-	b, _ := filled(t)
+func TestCheck_DetectsCorruption(t *testing.T) {
+	b, _ := populatedStateFile(t)
 	found := 0
 	for at := 2*pageSize + 40; at < len(b); at += 17 * pageSize / 3 {
 		path := t.TempDir() + "/state.db"
 		if err := os.WriteFile(path, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		s := openStore(t, path)
+		s := mustOpenStore(t, path)
 		bad := append([]byte(nil), b[at]^0x10)
 		f, err := os.OpenFile(path, os.O_RDWR, 0)
 		if err == nil {
@@ -67,12 +67,12 @@ func TestCheckFindsRot(t *testing.T) {
 	}
 }
 
-func TestCheckEnds(t *testing.T) {
-	s := newStore(t)
+func TestCheck_FailsWhenCanceledOrClosed(t *testing.T) {
+	s := newTestStore(t)
 	for i := range 40 {
-		apply(t, s, uint64(i+1), fmt.Sprintf("%d=%s", i, strings.Repeat("x", 1000)))
+		mustApply(t, s, uint64(i+1), fmt.Sprintf("%d=%s", i, strings.Repeat("x", 1000)))
 	}
-	flush(t, s)
+	mustFlush(t, s)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := s.Check(ctx); !errors.Is(err, context.Canceled) {

@@ -18,8 +18,8 @@ import (
 
 // Limits of a key and a value in bytes. Callers keep to them; Put panics beyond.
 const (
-	MaxKey   = 4 << 10
-	MaxValue = 2 << 20
+	MaxKeySize   = 4 << 10
+	MaxValueSize = 2 << 20
 )
 
 // Errors of this package.
@@ -27,8 +27,8 @@ var (
 	// ErrDamaged says that the file contradicts itself or a checksum. What
 	// helps is the second copy, Salvage, or another house.
 	ErrDamaged = errors.New("state file is damaged")
-	// ErrFull says that the disk had no room. Nothing is lost; Flush may be tried again.
-	ErrFull = errors.New("no room on the disk for the state file")
+	// ErrDiskFull says that the disk had no room. Nothing is lost; Flush may be tried again.
+	ErrDiskFull = errors.New("no room on the disk for the state file")
 	// ErrInUse says that another process holds the file.
 	ErrInUse = errors.New("state file is in use by another process")
 	// ErrClosed says that the store was closed.
@@ -43,8 +43,8 @@ type Reader interface {
 	// Scan goes through the keys that begin with prefix and are not below from
 	// (nil: from the first), ascending. Nothing may be written while a scan runs.
 	Scan(prefix, from []byte) iter.Seq2[[]byte, []byte]
-	// Back is Scan from the other end, through the keys that are less than below (nil: from the last).
-	Back(prefix, below []byte) iter.Seq2[[]byte, []byte]
+	// ScanReverse is Scan from the other end, through the keys that are less than below (nil: from the last).
+	ScanReverse(prefix, below []byte) iter.Seq2[[]byte, []byte]
 }
 
 // Writer changes a state. Its reads see its own writes.
@@ -56,9 +56,9 @@ type Writer interface {
 	Delete(key []byte)
 }
 
-// Hash returns the SHA-256 of all keys and values in order, each behind its
+// HashState returns the SHA-256 of all keys and values in order, each behind its
 // length: equal states have equal hashes on every box, whatever their files look like.
-func Hash(r Reader) [32]byte {
+func HashState(r Reader) [32]byte {
 	h := sha256.New()
 	var buf []byte
 	for k, v := range r.Scan(nil, nil) {

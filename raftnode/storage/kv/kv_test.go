@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// list returns what a scan yields, as "key=value".
-func list(r Reader, prefix, from string) []string {
+// scanPairs returns what a scan yields, as "key=value".
+func scanPairs(r Reader, prefix, from string) []string {
 	var out []string
 	var f []byte
 	if from != "" {
@@ -25,18 +25,18 @@ func list(r Reader, prefix, from string) []string {
 	return out
 }
 
-func put(w Writer, pairs ...string) {
+func putPairs(w Writer, pairs ...string) {
 	for _, p := range pairs {
 		k, v, _ := strings.Cut(p, "=")
 		w.Put([]byte(k), []byte(v))
 	}
 }
 
-func TestLayerMergesScans(t *testing.T) {
-	base := NewLayer(Empty{})
-	put(base, "a=1", "b=1", "b1=1", "b3=1", "c=1")
+func TestLayer_MergesChangesIntoScan(t *testing.T) {
+	base := NewLayer(EmptyReader{})
+	putPairs(base, "a=1", "b=1", "b1=1", "b3=1", "c=1")
 	l := NewLayer(base)
-	put(l, "b=2", "b2=2", "b9=2", "a0=2")
+	putPairs(l, "b=2", "b2=2", "b9=2", "a0=2")
 	l.Delete([]byte("b3"))
 	l.Delete([]byte("nothing"))
 	tests := []struct{ prefix, from, want string }{
@@ -50,23 +50,23 @@ func TestLayerMergesScans(t *testing.T) {
 		{"b3", "", ""},
 	}
 	for _, tt := range tests {
-		if got := strings.Join(list(l, tt.prefix, tt.from), " "); got != tt.want {
+		if got := strings.Join(scanPairs(l, tt.prefix, tt.from), " "); got != tt.want {
 			t.Errorf("scan %q from %q: got %q, want %q", tt.prefix, tt.from, got, tt.want)
 		}
 	}
 	if got := l.Get([]byte("b3")); got != nil {
 		t.Errorf("deleted key: got %q, want nil", got)
 	}
-	if got := list(base, "", ""); len(got) != 5 {
+	if got := scanPairs(base, "", ""); len(got) != 5 {
 		t.Errorf("the base was changed: %q", got)
 	}
 }
 
-func TestScanEndsEarly(t *testing.T) {
-	base := NewLayer(Empty{})
-	put(base, "a=", "c=", "e=")
+func TestLayer_ScanStopsEarly(t *testing.T) {
+	base := NewLayer(EmptyReader{})
+	putPairs(base, "a=", "c=", "e=")
 	l := NewLayer(base)
-	put(l, "b=", "d=", "f=")
+	putPairs(l, "b=", "d=", "f=")
 	for want := 1; want <= 6; want++ {
 		got := 0
 		for range l.Scan(nil, nil) {
@@ -80,8 +80,8 @@ func TestScanEndsEarly(t *testing.T) {
 	}
 }
 
-func TestLayerKeepsNothingOfTheCaller(t *testing.T) {
-	l := NewLayer(Empty{})
+func TestLayer_PutCopiesKeyAndValue(t *testing.T) {
+	l := NewLayer(EmptyReader{})
 	k, v := []byte("key"), []byte("value")
 	l.Put(k, v)
 	k[0], v[0] = 'x', 'x'
@@ -94,18 +94,18 @@ func TestLayerKeepsNothingOfTheCaller(t *testing.T) {
 	}
 }
 
-func TestLayerOver(t *testing.T) {
-	a, b := NewLayer(Empty{}), NewLayer(Empty{})
-	put(a, "k=a")
-	put(b, "k=b", "only=b")
+func TestLayer_WithBaseCopiesChanges(t *testing.T) {
+	a, b := NewLayer(EmptyReader{}), NewLayer(EmptyReader{})
+	putPairs(a, "k=a")
+	putPairs(b, "k=b", "only=b")
 	l := NewLayer(a)
-	put(l, "mine=1")
-	m := l.Over(b)
-	put(m, "mine=2")
-	if got := list(l, "", ""); !slices.Equal(got, []string{"k=a", "mine=1"}) {
+	putPairs(l, "mine=1")
+	m := l.WithBase(b)
+	putPairs(m, "mine=2")
+	if got := scanPairs(l, "", ""); !slices.Equal(got, []string{"k=a", "mine=1"}) {
 		t.Errorf("original: %q", got)
 	}
-	if got := list(m, "", ""); !slices.Equal(got, []string{"k=b", "mine=2", "only=b"}) {
+	if got := scanPairs(m, "", ""); !slices.Equal(got, []string{"k=b", "mine=2", "only=b"}) {
 		t.Errorf("copy: %q", got)
 	}
 	if l.Len() != 1 {
@@ -113,11 +113,11 @@ func TestLayerOver(t *testing.T) {
 	}
 }
 
-func TestHash(t *testing.T) {
+func TestHashState_DependsOnlyOnContents(t *testing.T) {
 	hash := func(pairs ...string) [32]byte {
-		l := NewLayer(Empty{})
-		put(l, pairs...)
-		return Hash(l)
+		l := NewLayer(EmptyReader{})
+		putPairs(l, pairs...)
+		return HashState(l)
 	}
 	if hash("a=1", "b=2") != hash("b=2", "a=1") {
 		t.Error("the order of writing shows")
@@ -131,10 +131,10 @@ func TestHash(t *testing.T) {
 	}
 }
 
-// TestAgainstMap does random things to a stack of layers above a file and to a map.
-func TestAgainstMap(t *testing.T) {
+// TestStore_MatchesMapModel does random things to a stack of layers above a file and to a map.
+func TestStore_MatchesMapModel(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
-	s := newStore(t)
+	s := newTestStore(t)
 	want := map[string]string{}
 	for index := uint64(1); index <= 300; index++ {
 		err := s.Apply(index, 1, func(w Writer) error {
@@ -146,12 +146,12 @@ func TestAgainstMap(t *testing.T) {
 					delete(want, k)
 				} else {
 					v := fmt.Sprint(rnd.IntN(1000))
-					put(l, k+"="+v)
+					putPairs(l, k+"="+v)
 					want[k] = v
 				}
 			}
-			compare(t, l, want, fmt.Sprintf("%x", rnd.IntN(16)))
-			l.changed.Scan(func(k string, v []byte) bool {
+			compareWithMap(t, l, want, fmt.Sprintf("%x", rnd.IntN(16)))
+			l.changes.Scan(func(k string, v []byte) bool {
 				if v == nil {
 					w.Delete([]byte(k))
 				} else {
@@ -170,12 +170,12 @@ func TestAgainstMap(t *testing.T) {
 			}
 		}
 	}
-	if err := s.View(func(r Reader) error { compare(t, r, want, ""); return nil }); err != nil {
+	if err := s.View(func(r Reader) error { compareWithMap(t, r, want, ""); return nil }); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func compare(t *testing.T, r Reader, m map[string]string, prefix string) {
+func compareWithMap(t *testing.T, r Reader, m map[string]string, prefix string) {
 	t.Helper()
 	var want []string
 	for _, k := range slices.Sorted(maps.Keys(m)) {
@@ -186,7 +186,7 @@ func compare(t *testing.T, r Reader, m map[string]string, prefix string) {
 			t.Fatalf("get %q: got %q, want %q", k, got, m[k])
 		}
 	}
-	if d := cmp.Diff(want, list(r, prefix, "")); d != "" {
+	if d := cmp.Diff(want, scanPairs(r, prefix, "")); d != "" {
 		t.Fatalf("scan %q: %s", prefix, d)
 	}
 }

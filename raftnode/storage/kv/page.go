@@ -6,32 +6,32 @@ import (
 	"fmt"
 )
 
-// page is a branch or a leaf, with its overflow pages, whose head is in order.
-type page struct {
-	b     []byte
-	count int
-	leaf  bool
+// treePage is a branch or a leaf, with its overflow pages, whose head is in order.
+type treePage struct {
+	data         []byte
+	elementCount int
+	isLeaf       bool
 }
 
-// pageOf reads the head of a page, which begins at b and ends with it.
-func pageOf(b []byte) (p page, ok bool) {
-	if len(b) < headSize {
+// parsePage reads the head of a page, which begins at b and ends with it.
+func parsePage(b []byte) (p treePage, ok bool) {
+	if len(b) < pageHeaderSize {
 		return p, false
 	}
 	flags := binary.LittleEndian.Uint16(b[8:])
-	p = page{b, int(binary.LittleEndian.Uint16(b[10:])), flags == leafPage}
-	return p, headSize+p.count*elemSize <= len(b) && (p.leaf || flags == branchPage && p.count > 0) && p.count == countByPlace(b, p.leaf)
+	p = treePage{b, int(binary.LittleEndian.Uint16(b[10:])), flags == leafPageFlag}
+	return p, pageHeaderSize+p.elementCount*elementHeaderSize <= len(b) && (p.isLeaf || flags == branchPageFlag && p.elementCount > 0) && p.elementCount == countFromFirstKeyOffset(b, p.isLeaf)
 }
 
 // id is zero for a table that is so small that it lies in the root page.
-func (p page) id() uint64 { return binary.LittleEndian.Uint64(p.b) }
+func (p treePage) id() uint64 { return binary.LittleEndian.Uint64(p.data) }
 
-// span returns where entry i says that its key begins, its value begins, and that ends.
-func (p page) span(i int) (from, mid, to uint64) {
+// elementOffsets returns where entry i says that its key begins, its value begins, and that ends.
+func (p treePage) elementOffsets(i int) (from, mid, to uint64) {
 	le := binary.LittleEndian
-	at := headSize + i*elemSize
-	h := p.b[at : at+elemSize]
-	if !p.leaf {
+	at := pageHeaderSize + i*elementHeaderSize
+	h := p.data[at : at+elementHeaderSize]
+	if !p.isLeaf {
 		from = uint64(at) + uint64(le.Uint32(h))
 		mid = from + uint64(le.Uint32(h[4:]))
 		return from, mid, mid
@@ -41,75 +41,77 @@ func (p page) span(i int) (from, mid, to uint64) {
 	return from, mid, mid + uint64(le.Uint32(h[12:]))
 }
 
-// key returns what entry i says is its key, unchecked.
-func (p page) key(i int) []byte {
-	if from, mid, _ := p.span(i); mid <= uint64(len(p.b)) {
-		return p.b[from:mid]
+// keyAt returns what entry i says is its key, unchecked.
+func (p treePage) keyAt(i int) []byte {
+	if from, mid, _ := p.elementOffsets(i); mid <= uint64(len(p.data)) {
+		return p.data[from:mid]
 	}
 	return nil
 }
 
-// at returns entry i, if it begins where the one before it ends: else it might pass for another.
-func (p page) at(i int) (e element, ok bool) {
+// elementAt returns entry i, if it begins where the one before it ends: else it might pass for another.
+func (p treePage) elementAt(i int) (e pageElement, ok bool) {
 	if i > 0 {
-		_, _, end := p.span(i - 1)
-		if from, _, _ := p.span(i); from != end {
+		_, _, end := p.elementOffsets(i - 1)
+		if from, _, _ := p.elementOffsets(i); from != end {
 			return e, false
 		}
 	}
-	return elementAt(p.b, i, p.leaf)
+	return parseElement(p.data, i, p.isLeaf)
 }
 
-// begins reports whether the page has the first key that the branch above it says.
-func (p page) begins(key []byte) bool { return p.count > 0 && bytes.Equal(p.key(0), key) }
+// hasFirstKey reports whether the page has the first key that the branch above it says.
+func (p treePage) hasFirstKey(key []byte) bool {
+	return p.elementCount > 0 && bytes.Equal(p.keyAt(0), key)
+}
 
-// inOrder checks all but the values: the entries follow each other, ascend, and need just these pages.
-func (p page) inOrder() error {
+// checkLayout checks all but the values: the entries follow each other, ascend, and need just these pages.
+func (p treePage) checkLayout() error {
 	var last []byte
-	for i := range p.count {
-		e, ok := p.at(i)
+	for i := range p.elementCount {
+		e, ok := p.elementAt(i)
 		if !ok || i > 0 && bytes.Compare(last, e.key) >= 0 {
 			return fmt.Errorf("entry %d of page %d", i, p.id())
 		}
 		last = e.key
 	}
-	end := uint64(headSize)
-	if p.count > 0 {
-		_, _, end = p.span(p.count - 1)
+	end := uint64(pageHeaderSize)
+	if p.elementCount > 0 {
+		_, _, end = p.elementOffsets(p.elementCount - 1)
 	}
-	if uint64(len(p.b))-end >= pageSize {
+	if uint64(len(p.data))-end >= pageSize {
 		return fmt.Errorf("length of page %d", p.id())
 	}
 	return nil
 }
 
-// countByPlace returns how many heads of entries have room in front of the first key, which follows the last of them.
-func countByPlace(b []byte, leaf bool) int {
-	if len(b) < headSize+elemSize {
+// countFromFirstKeyOffset returns how many heads of entries have room in front of the first key, which follows the last of them.
+func countFromFirstKeyOffset(b []byte, leaf bool) int {
+	if len(b) < pageHeaderSize+elementHeaderSize {
 		return 0
 	}
 	if leaf {
 		b = b[4:]
 	}
-	return int(binary.LittleEndian.Uint32(b[headSize:]) / elemSize)
+	return int(binary.LittleEndian.Uint32(b[pageHeaderSize:]) / elementHeaderSize)
 }
 
-// element is one entry of a page: of a branch with a page, of a leaf with a value.
-type element struct {
+// pageElement is one entry of a page: of a branch with a page, of a leaf with a value.
+type pageElement struct {
 	key, value []byte
-	bucket     bool
-	page       uint64
+	isBucket   bool
+	childID    uint64
 }
 
-// elementAt reads the head of entry i and cuts out its key and value.
-func elementAt(b []byte, i int, leaf bool) (e element, ok bool) {
-	h := b[headSize+i*elemSize:]
+// parseElement reads the head of entry i and cuts out its key and value.
+func parseElement(b []byte, i int, leaf bool) (e pageElement, ok bool) {
+	h := b[pageHeaderSize+i*elementHeaderSize:]
 	if leaf {
-		e.bucket = binary.LittleEndian.Uint32(h)&bucketFlag != 0
+		e.isBucket = binary.LittleEndian.Uint32(h)&bucketFlag != 0
 	} else {
-		e.page = binary.LittleEndian.Uint64(h[8:])
+		e.childID = binary.LittleEndian.Uint64(h[8:])
 	}
-	from, mid, to := page{b: b, leaf: leaf}.span(i)
+	from, mid, to := treePage{data: b, isLeaf: leaf}.elementOffsets(i)
 	if to > uint64(len(b)) {
 		return e, false
 	}

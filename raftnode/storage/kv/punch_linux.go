@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-func punch(file *os.File, at, size int64) error {
-	const keepSize, punchHole = 1, 2 // fallocate(2)
-	return syscall.Fallocate(int(file.Fd()), punchHole|keepSize, at, size)
+func punchFileHole(file *os.File, at, size int64) error {
+	const flagKeepSize, flagPunchHole = 1, 2 // fallocate(2)
+	return syscall.Fallocate(int(file.Fd()), flagPunchHole|flagKeepSize, at, size)
 }

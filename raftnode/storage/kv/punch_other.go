@@ -7,4 +7,4 @@ import (
 	"os"
 )
 
-func punch(*os.File, int64, int64) error { return errors.ErrUnsupported }
+func punchFileHole(*os.File, int64, int64) error { return errors.ErrUnsupported }

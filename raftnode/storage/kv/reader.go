@@ -11,266 +11,266 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// shortScan is how many leaves a scan may read after EndWalks.
-const shortScan = 32
+// maxLeavesAfterAbort is how many leaves a scan may read after AbortLongScans.
+const maxLeavesAfterAbort = 32
 
 // fileReader reads the records of a transaction from the mapped file, and checks each page that it comes to.
 // bbolt's own cursor would believe a wrong number: pass records over, show those of an earlier day, or go round
-// until its stack is full. It panics with damage, which guardFaults turns into an error: apply functions need
+// until its stack is full. It panics with damage, which recoverReadPanics turns into an error: apply functions need
 // not check every read.
 //
 // Invariant: what it takes for damage, verify does, too. Else such a file would be opened again for ever.
 type fileReader struct {
-	mapped []byte
-	free   freeList
-	root   page
-	leaves int          // their level; the root's is 0
-	ending *atomic.Bool // see EndWalks; nil: a scan goes to its end
+	mmapData  []byte
+	freePages freeList
+	root      treePage
+	leafLevel int          // their level; the root's is 0
+	aborting  *atomic.Bool // see AbortLongScans; nil: a scan goes to its end
 }
 
-// metaOf returns what a transaction began with, and the pages in use then. Until it has returned, at most one
+// readTxMeta returns what a transaction began with, and the pages in use then. Until it has returned, at most one
 // other may be committed: the second overwrites that meta page.
-func metaOf(tx *bolt.Tx) (m metaPage, mapped []byte) {
+func readTxMeta(tx *bolt.Tx) (m metaPage, mapped []byte) {
 	id := uint64(tx.ID())
 	if tx.Writable() {
 		id--
 	}
 	mapped = unsafe.Slice((*byte)(unsafe.Add(nil, tx.DB().Info().Data)), tx.Size()) // stays where it is while tx is open
-	m, ok := parseMeta(mapped[id%2*pageSize:])
-	if !ok || m.tx != id {
-		rotten("meta page of transaction %d", id)
+	m, ok := parseMetaPage(mapped[id%2*pageSize:])
+	if !ok || m.txID != id {
+		panicCorrupt("meta page of transaction %d", id)
 	}
 	return m, mapped
 }
 
-// readerOf returns the reader of a transaction, under the condition of metaOf. It does not see what that writes.
-func readerOf(tx *bolt.Tx) *fileReader {
-	m, mapped := metaOf(tx)
-	f := &fileReader{mapped: mapped}
-	if m.list != noList {
+// newFileReader returns the reader of a transaction, under the condition of readTxMeta. It does not see what that writes.
+func newFileReader(tx *bolt.Tx) *fileReader {
+	m, mapped := readTxMeta(tx)
+	f := &fileReader{mmapData: mapped}
+	if m.freeListID != noFreeListPage {
 		var ok bool
-		if f.free, ok = listOf(f.span(m.list)); !ok {
-			rotten("list of free pages")
+		if f.freePages, ok = parseFreeList(f.pageBytes(m.freeListID)); !ok {
+			panicCorrupt("list of free pages")
 		}
 	}
-	f.root = f.table(f.page(m.root))
-	for p := f.root; !p.leaf; p = f.child(p, 0) {
-		if f.leaves++; f.leaves > maxDepth {
-			rotten("page %d: too deep", p.id())
+	f.root = f.dataBucketRoot(f.loadPage(m.rootID))
+	for p := f.root; !p.isLeaf; p = f.childPage(p, 0) {
+		if f.leafLevel++; f.leafLevel > maxTreeDepth {
+			panicCorrupt("page %d: too deep", p.id())
 		}
 	}
 	return f
 }
 
-// table returns the top page of the records.
-func (f *fileReader) table(root page) page {
-	if !root.leaf || !root.begins(dataBucket) {
-		rotten("root page")
+// dataBucketRoot returns the top page of the records.
+func (f *fileReader) dataBucketRoot(root treePage) treePage {
+	if !root.isLeaf || !root.hasFirstKey(dataBucket) {
+		panicCorrupt("root page")
 	}
-	e, ok := root.at(0)
-	if !ok || len(e.value) < bucketSize {
-		rotten("root page")
+	e, ok := root.elementAt(0)
+	if !ok || len(e.value) < bucketHeaderSize {
+		panicCorrupt("root page")
 	}
 	if id := binary.LittleEndian.Uint64(e.value); id != 0 {
-		return f.page(id)
+		return f.loadPage(id)
 	}
-	p, ok := pageOf(e.value[bucketSize:])
+	p, ok := parsePage(e.value[bucketHeaderSize:])
 	if !ok {
-		rotten("root page")
+		panicCorrupt("root page")
 	}
 	return p
 }
 
-// span returns a page with its overflow pages.
-func (f *fileReader) span(id uint64) []byte {
-	end := uint64(len(f.mapped)) / pageSize
-	if id < 2 || id >= end || f.free.has(id) { // a free page may be the same one of an earlier day
-		rotten("page %d is not in use", id)
+// pageBytes returns a page with its overflow pages.
+func (f *fileReader) pageBytes(id uint64) []byte {
+	end := uint64(len(f.mmapData)) / pageSize
+	if id < 2 || id >= end || f.freePages.contains(id) { // a free page may be the same one of an earlier day
+		panicCorrupt("page %d is not in use", id)
 	}
-	b := f.mapped[id*pageSize:]
-	more := uint64(binary.LittleEndian.Uint32(b[12:]))
-	if binary.LittleEndian.Uint64(b) != id || id+more >= end {
-		rotten("head of page %d", id)
+	b := f.mmapData[id*pageSize:]
+	overflow := uint64(binary.LittleEndian.Uint32(b[12:]))
+	if binary.LittleEndian.Uint64(b) != id || id+overflow >= end {
+		panicCorrupt("head of page %d", id)
 	}
-	return b[:(1+more)*pageSize]
+	return b[:(1+overflow)*pageSize]
 }
 
-func (f *fileReader) page(id uint64) page {
-	p, ok := pageOf(f.span(id))
+func (f *fileReader) loadPage(id uint64) treePage {
+	p, ok := parsePage(f.pageBytes(id))
 	if !ok {
-		rotten("head of page %d", id)
+		panicCorrupt("head of page %d", id)
 	}
 	return p
 }
 
-// child returns the page to which an entry of a branch leads.
-func (f *fileReader) child(branch page, i int) page {
-	e, ok := branch.at(i)
+// childPage returns the page to which an entry of a branch leads.
+func (f *fileReader) childPage(branch treePage, i int) treePage {
+	e, ok := branch.elementAt(i)
 	if ok {
-		if p := f.page(e.page); p.begins(e.key) {
+		if p := f.loadPage(e.childID); p.hasFirstKey(e.key) {
 			return p
 		}
 	}
-	rotten("entry %d of page %d", i, branch.id())
-	return page{}
+	panicCorrupt("entry %d of page %d", i, branch.id())
+	return treePage{}
 }
 
-// recordOf returns an entry of a leaf.
-func recordOf(leaf page, i int) (key, value []byte) {
-	e, ok := leaf.at(i)
+// verifiedRecord returns an entry of a leaf.
+func verifiedRecord(leaf treePage, i int) (key, value []byte) {
+	e, ok := leaf.elementAt(i)
 	if ok {
-		value, ok = unseal(e.key, e.value)
+		value, ok = stripChecksum(e.key, e.value)
 	}
-	if !ok || e.bucket {
-		rotten("checksum of key %x, entry %d of page %d", e.key[:min(len(e.key), 64)], i, leaf.id())
+	if !ok || e.isBucket {
+		panicCorrupt("checksum of key %x, entry %d of page %d", e.key[:min(len(e.key), 64)], i, leaf.id())
 	}
 	return e.key, value
 }
 
 // Get implements Reader.
 func (f *fileReader) Get(key []byte) []byte {
-	w := way{f: f}
+	w := treeCursor{reader: f}
 	return w.get(key)
 }
 
 // Scan implements Reader.
 func (f *fileReader) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(k, v []byte) bool) {
-		w, start := way{f: f}, prefix
+		w, start := treeCursor{reader: f}, prefix
 		if bytes.Compare(from, start) > 0 {
 			start = from
 		}
-		w.down(start, false)
-		if w.settle() {
+		w.seek(start, false)
+		if w.verifySeekPosition() {
 			w.scan(prefix, +1, yield)
 		}
 	}
 }
 
-// Back implements Reader.
-func (f *fileReader) Back(prefix, below []byte) iter.Seq2[[]byte, []byte] {
+// ScanReverse implements Reader.
+func (f *fileReader) ScanReverse(prefix, below []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(k, v []byte) bool) {
-		w, end := way{f: f}, bound(prefix, below)
-		w.down(end, end == nil)
-		if w.settle(); w.step(f.leaves, -1) {
+		w, end := treeCursor{reader: f}, reverseScanBound(prefix, below)
+		w.seek(end, end == nil)
+		if w.verifySeekPosition(); w.step(f.leafLevel, -1) {
 			w.scan(prefix, -1, yield)
 		}
 	}
 }
 
-// way leads from the root to an entry of a leaf.
-type way struct {
-	f      *fileReader
-	places [maxDepth + 1]place // by level
-	turned int                 // leaves, by step
+// treeCursor leads from the root to an entry of a leaf.
+type treeCursor struct {
+	reader        *fileReader
+	path          [maxTreeDepth + 1]pathStep // by level
+	leavesCrossed int                        // leaves, by step
 }
 
-type place struct {
-	page
-	i int
+type pathStep struct {
+	treePage
+	index int
 }
 
-// below returns the page to which the way leads from a level.
-func (w *way) below(level int) page {
-	p := w.f.child(w.places[level].page, w.places[level].i)
-	if p.leaf != (level+1 == w.f.leaves) { // the first page below a branch begins as that does
-		rotten("level of page %d", p.id())
+// childAt returns the page to which the way leads from a level.
+func (w *treeCursor) childAt(level int) treePage {
+	p := w.reader.childPage(w.path[level].treePage, w.path[level].index)
+	if p.isLeaf != (level+1 == w.reader.leafLevel) { // the first page below a branch begins as that does
+		panicCorrupt("level of page %d", p.id())
 	}
 	return p
 }
 
-// down goes to where a key is or would be, or behind all. That may be behind the last entry of a leaf.
-func (w *way) down(key []byte, behindAll bool) {
-	p := w.f.root
-	for level := range w.f.leaves {
-		above := sort.Search(p.count, func(i int) bool { return !behindAll && bytes.Compare(p.key(i), key) > 0 })
-		w.places[level] = place{p, max(above-1, 0)}
-		p = w.below(level)
+// seek goes to where a key is or would be, or behind all. That may be behind the last entry of a leaf.
+func (w *treeCursor) seek(key []byte, toEnd bool) {
+	p := w.reader.root
+	for level := range w.reader.leafLevel {
+		above := sort.Search(p.elementCount, func(i int) bool { return !toEnd && bytes.Compare(p.keyAt(i), key) > 0 })
+		w.path[level] = pathStep{p, max(above-1, 0)}
+		p = w.childAt(level)
 	}
-	w.places[w.f.leaves] = place{p, sort.Search(p.count, func(i int) bool { return !behindAll && bytes.Compare(p.key(i), key) >= 0 })}
+	w.path[w.reader.leafLevel] = pathStep{p, sort.Search(p.elementCount, func(i int) bool { return !toEnd && bytes.Compare(p.keyAt(i), key) >= 0 })}
 }
 
-// settle follows down: it goes on to an entry, if there is one, and checks that and the one before. A key
+// verifySeekPosition follows down: it goes on to an entry, if there is one, and checks that and the one before. A key
 // that has rotted hides itself, and others from the search, which then ends beside it.
-func (w *way) settle() bool {
-	at := &w.places[w.f.leaves]
-	if at.i > 0 {
-		recordOf(at.page, at.i-1)
+func (w *treeCursor) verifySeekPosition() bool {
+	at := &w.path[w.reader.leafLevel]
+	if at.index > 0 {
+		verifiedRecord(at.treePage, at.index-1)
 	}
-	if at.i == at.count && !w.step(w.f.leaves, +1) {
+	if at.index == at.elementCount && !w.step(w.reader.leafLevel, +1) {
 		return false
 	}
-	recordOf(at.page, at.i)
+	verifiedRecord(at.treePage, at.index)
 	return true
 }
 
-func (w *way) get(key []byte) []byte {
-	w.down(key, false)
-	if at := w.places[w.f.leaves]; at.i < at.count && bytes.Equal(at.key(at.i), key) {
-		_, value := recordOf(at.page, at.i)
+func (w *treeCursor) get(key []byte) []byte {
+	w.seek(key, false)
+	if at := w.path[w.reader.leafLevel]; at.index < at.elementCount && bytes.Equal(at.keyAt(at.index), key) {
+		_, value := verifiedRecord(at.treePage, at.index)
 		return value
 	}
-	beside := *w
-	beside.settle()
+	neighbor := *w
+	neighbor.verifySeekPosition()
 	return nil
 }
 
 // step goes to the next entry of a level (by +1), or to the one before (-1); false, and nowhere, if there is none.
-func (w *way) step(level, by int) bool {
+func (w *treeCursor) step(level, by int) bool {
 	top := level
-	for i := w.places[top].i + by; i < 0 || i >= w.places[top].count; i = w.places[top].i + by {
+	for i := w.path[top].index + by; i < 0 || i >= w.path[top].elementCount; i = w.path[top].index + by {
 		if top--; top < 0 {
 			return false
 		}
 	}
-	w.places[top].i += by
+	w.path[top].index += by
 	if top < level {
-		w.turned++
+		w.leavesCrossed++
 	}
 	for ; top < level; top++ {
-		p := w.below(top)
-		w.places[top+1] = place{p, max(0, -by*(p.count-1))}
+		p := w.childAt(top)
+		w.path[top+1] = pathStep{p, max(0, -by*(p.elementCount-1))}
 	}
 	return true
 }
 
 // scan yields records from here on, as long as they have the prefix. Also the one that ends it must be true.
-func (w *way) scan(prefix []byte, by int, yield func(k, v []byte) bool) {
-	at := &w.places[w.f.leaves]
-	for more := true; more; more = w.step(w.f.leaves, by) {
-		if w.turned > shortScan && w.f.ending != nil && w.f.ending.Load() {
-			panic(cutShort{})
+func (w *treeCursor) scan(prefix []byte, by int, yield func(k, v []byte) bool) {
+	at := &w.path[w.reader.leafLevel]
+	for more := true; more; more = w.step(w.reader.leafLevel, by) {
+		if w.leavesCrossed > maxLeavesAfterAbort && w.reader.aborting != nil && w.reader.aborting.Load() {
+			panic(scanAbortedPanic{})
 		}
-		if k, v := recordOf(at.page, at.i); !bytes.HasPrefix(k, prefix) || !yield(k, v) {
+		if k, v := verifiedRecord(at.treePage, at.index); !bytes.HasPrefix(k, prefix) || !yield(k, v) {
 			return
 		}
 	}
 }
 
-// beforeWrite returns the value of a key, and checks all pages that bbolt may write anew for it, but for those
+// verifyBeforeWrite returns the value of a key, and checks all pages that bbolt may write anew for it, but for those
 // that were seen: it would make rot look right, or give pages away that are in use. Where a key goes, pages
 // may be merged with those beside them.
-func (f *fileReader) beforeWrite(key []byte, goes bool, seen map[uint64]bool) []byte {
-	check := func(p page) {
+func (f *fileReader) verifyBeforeWrite(key []byte, deleting bool, seen map[uint64]bool) []byte {
+	check := func(p treePage) {
 		if seen[p.id()] {
 			return
 		}
 		seen[p.id()] = true
-		if err := p.inOrder(); err != nil {
-			rotten("%v", err)
+		if err := p.checkLayout(); err != nil {
+			panicCorrupt("%v", err)
 		}
-		for i := 0; p.leaf && i < p.count; i++ {
-			recordOf(p, i)
+		for i := 0; p.isLeaf && i < p.elementCount; i++ {
+			verifiedRecord(p, i)
 		}
 	}
-	w := way{f: f}
+	w := treeCursor{reader: f}
 	value := w.get(key)
 	check(f.root)
-	for level := range f.leaves {
-		check(w.places[level+1].page)
-		for by := -1; by <= +1 && goes; by += 2 {
-			if beside := w; beside.step(level, by) {
-				check(beside.below(level))
+	for level := range f.leafLevel {
+		check(w.path[level+1].treePage)
+		for by := -1; by <= +1 && deleting; by += 2 {
+			if neighbor := w; neighbor.step(level, by) {
+				check(neighbor.childAt(level))
 			}
 		}
 	}

@@ -20,32 +20,32 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// sample returns a file at entry 4 with a branch, leaves and pages out of use, and its records at each entry; without
+// sampleStateFile returns a file at entry 4 with a branch, leaves and pages out of use, and its records at each entry; without
 // the sum it is as the first version wrote it.
-func sample(t testing.TB, summed bool) (file []byte, want map[uint64]string) {
-	s, want := newStore(t), map[uint64]string{}
+func sampleStateFile(t testing.TB, withSum bool) (file []byte, want map[uint64]string) {
+	s, want := newTestStore(t), map[uint64]string{}
 	for i := range 4 {
 		pairs := []string{"long=" + strings.Repeat("y", 5000)}
 		for j := range 40 {
 			pairs = append(pairs, fmt.Sprintf("key%03d=%d%s", (i*31+j*7)%120, i, strings.Repeat("x", 3*j)))
 		}
-		apply(t, s, uint64(i+1), pairs...)
-		want[uint64(i+1)] = content(t, s)
-		at, _ := s.freeze()
-		must(t, s.thaw(at, s.update(func(tx *bolt.Tx) error {
-			if err := writeChanges(tx, s.frozen, at, &s.sum); err != nil || summed {
+		mustApply(t, s, uint64(i+1), pairs...)
+		want[uint64(i+1)] = dumpRecords(t, s)
+		at, _ := s.beginFlush()
+		must(t, s.finishFlush(at, s.update(func(tx *bolt.Tx) error {
+			if err := writeChanges(tx, s.inFlight, at, &s.checksumSum); err != nil || withSum {
 				return err
 			}
-			return tx.Bucket(metaBucket).Delete(sumKey)
+			return tx.Bucket(metaBucket).Delete(checksumSumKey)
 		})))
 	}
-	m, _ := newestMeta(s.file)
+	m, _ := readNewestMetaPage(s.file)
 	file, err := os.ReadFile(s.path)
 	must(t, err)
-	return file[:m.end*pageSize], want
+	return file[:m.pageCount*pageSize], want
 }
 
-func salvaged(t testing.TB, dir string, files ...[]byte) (Salvaged, string) {
+func salvageFiles(t testing.TB, dir string, files ...[]byte) (SalvageResult, string) {
 	t.Helper()
 	var from []string
 	for i, b := range files {
@@ -57,18 +57,18 @@ func salvaged(t testing.TB, dir string, files ...[]byte) (Salvaged, string) {
 	s, err := Open(filepath.Join(dir, "to"))
 	must(t, err)
 	defer s.Close()
-	return got, content(t, s)
+	return got, dumpRecords(t, s)
 }
 
 // One wrong byte costs one record at most, seldom any, and never one that is not told of.
-func TestSalvageOfOneWrongByte(t *testing.T) {
+func TestSalvage_SingleWrongByte(t *testing.T) {
 	flips := 60
 	if os.Getenv("REDHEN_SWEEP") != "" {
 		flips = 20_000
 	}
-	for _, summed := range []bool{true, false} {
-		file, want := sample(t, summed)
-		sum, _ := verify(bytes.NewReader(file))
+	for _, withSum := range []bool{true, false} {
+		file, want := sampleStateFile(t, withSum)
+		sum, _ := verifyFile(bytes.NewReader(file))
 		rnd, dir, exact := rand.New(rand.NewPCG(1, 2)), t.TempDir(), 0
 		for i := 0; i < flips; {
 			b, at := bytes.Clone(file), rnd.IntN(len(file))
@@ -76,58 +76,58 @@ func TestSalvageOfOneWrongByte(t *testing.T) {
 				at = at/pageSize*pageSize + rnd.IntN(100)
 			}
 			b[at] ^= byte(1 + rnd.IntN(255))
-			if got, err := verify(bytes.NewReader(b)); !errors.Is(err, ErrDamaged) {
-				if got != sum && summed && at >= 2*pageSize {
+			if got, err := verifyFile(bytes.NewReader(b)); !errors.Is(err, ErrDamaged) {
+				if got != sum && withSum && at >= 2*pageSize {
 					t.Fatalf("byte %d went unnoticed", at)
 				}
 				continue
 			}
 			i++
-			got, have := salvaged(t, dir, b)
+			got, have := salvageFiles(t, dir, b)
 			want := want[got.Index]
 			if got.Exact {
 				exact++
 			}
 			if got.Index < 3 || got.Exact && have != want || strings.Count(have, "=") < strings.Count(want, "=")-1 {
-				t.Errorf("sum %v, page %d byte %d: %+v with %d of %d records", summed, at/pageSize, at%pageSize, got, strings.Count(have, "="), strings.Count(want, "="))
+				t.Errorf("sum %v, page %d byte %d: %+v with %d of %d records", withSum, at/pageSize, at%pageSize, got, strings.Count(have, "="), strings.Count(want, "="))
 			}
 		}
-		if t.Logf("sum %v: %d of %d exact", summed, exact, flips); exact < flips*95/100 {
+		if t.Logf("sum %v: %d of %d exact", withSum, exact, flips); exact < flips*95/100 {
 			t.Fail()
 		}
 	}
 }
 
-func TestTwoDamagedFilesCompleteEachOther(t *testing.T) {
-	for _, summed := range []bool{true, false} {
-		file, want := sample(t, summed)
+func TestSalvage_CombinesTwoDamagedFiles(t *testing.T) {
+	for _, withSum := range []bool{true, false} {
+		file, want := sampleStateFile(t, withSum)
 		a, b := bytes.ReplaceAll(file, []byte("key007"), []byte("######")), bytes.ReplaceAll(file, []byte("key100"), []byte("######"))
-		if got, _ := salvaged(t, t.TempDir(), a, a); got.Exact {
+		if got, _ := salvageFiles(t, t.TempDir(), a, a); got.Exact {
 			t.Error("a record is missing, and nobody says so")
 		}
-		if got, have := salvaged(t, t.TempDir(), a, nil, b); !got.Exact || have != want[4] {
-			t.Errorf("sum %v: %+v", summed, got)
+		if got, have := salvageFiles(t, t.TempDir(), a, nil, b); !got.Exact || have != want[4] {
+			t.Errorf("sum %v: %+v", withSum, got)
 		}
 	}
 }
 
-func TestSalvageWithoutMetaPages(t *testing.T) {
-	file, want := sample(t, true)
+func TestSalvage_WithoutMetaPages(t *testing.T) {
+	file, want := sampleStateFile(t, true)
 	clear(file[:2*pageSize])
-	if got, have := salvaged(t, t.TempDir(), file); !got.Exact || have != want[4] {
+	if got, have := salvageFiles(t, t.TempDir(), file); !got.Exact || have != want[4] {
 		t.Errorf("%+v", got)
 	}
 }
 
 func FuzzSalvage(f *testing.F) {
-	file, want := sample(f, true)
+	file, want := sampleStateFile(f, true)
 	for page := range uint32(len(file) / pageSize) {
 		f.Add(page*pageSize+8, []byte{1, 0, 255, 255, 3}, (page+3)*pageSize+99)
 	}
 	f.Fuzz(func(t *testing.T, at uint32, junk []byte, size uint32) {
 		b := bytes.Clone(file)
 		copy(b[at%uint32(len(b)):], junk)
-		if got, have := salvaged(t, t.TempDir(), b[:min(size, uint32(len(b)))]); got.Exact && have != want[got.Index] {
+		if got, have := salvageFiles(t, t.TempDir(), b[:min(size, uint32(len(b)))]); got.Exact && have != want[got.Index] {
 			t.Error("called exact, and is not")
 		}
 	})

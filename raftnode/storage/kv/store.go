@@ -19,115 +19,115 @@ import (
 )
 
 var (
-	metaBucket  = []byte("meta")
-	dataBucket  = []byte("data")
-	formatKey   = []byte("format")
-	appliedKey  = []byte("applied")
-	formatValue = []byte{1}
+	metaBucket    = []byte("meta")
+	dataBucket    = []byte("data")
+	formatKey     = []byte("format")
+	appliedKey    = []byte("applied")
+	formatVersion = []byte{1}
 )
 
-// mapped is how much address space a file gets at least: bbolt must wait for all
+// minMmapSize is how much address space a file gets at least: bbolt must wait for all
 // readers when a file outgrows its mapping, so it seldom should.
-const mapped = 256 << 20
+const minMmapSize = 256 << 20
 
-// growth is by how much a file grows at a time, in bytes.
-const growth = 1 << 20
+// fileGrowthStep is by how much a file grows at a time, in bytes.
+const fileGrowthStep = 1 << 20
 
 // Store is one state file. All methods may be called concurrently; Apply and
 // Flush each run one at a time, beside each other and beside any number of Views.
 type Store struct {
-	path string
-	tell func(error) // see OnDamage
+	path     string
+	onDamage func(error) // see OnDamage
 
-	// life is held for reading by whoever uses db, for writing by Replace and Close.
-	life sync.RWMutex
+	// dbMu is held for reading by whoever uses db, for writing by Replace and Close.
+	dbMu sync.RWMutex
 	db   *bolt.DB // nil once closed
 	file *os.File // db's
 
-	written atomic.Pointer[written]
-	checked atomic.Bool // see Checked
-	ending  atomic.Bool // see EndWalks
-	second  second
+	lastCommit    atomic.Pointer[commitInfo]
+	fullyVerified atomic.Bool // see Checked
+	abortingScans atomic.Bool // see AbortLongScans
+	backup        backupCopy
 
-	trace trace
+	sumHistory sumHistory
 
-	flushing sync.Mutex // one Flush at a time; taken before mu
-	sum      uint64     // of the records in the file; under flushing
-	lag      lag        // under flushing
+	flushMu     sync.Mutex    // one Flush at a time; taken before mu
+	checksumSum uint64        // of the records in the file; under flushing
+	backlog     backupBacklog // under flushing
 
-	mu      sync.Mutex // guards what follows
-	pending *changes   // applied, not yet being written
-	frozen  *changes   // being written by Flush; nil otherwise
-	applied position   // Invariant: applied >= durable
-	durable position
-	broken  error // why nothing can be applied or flushed any more
+	mu       sync.Mutex   // guards what follows
+	pending  *changeSet   // applied, not yet being written
+	inFlight *changeSet   // being written by Flush; nil otherwise
+	applied  raftPosition // Invariant: applied >= durable
+	durable  raftPosition
+	fatalErr error // why nothing can be applied or flushed any more
 }
 
-type position struct{ index, term uint64 }
+type raftPosition struct{ index, term uint64 }
 
 // Open opens the state file, or makes an empty one; its directory must exist. The
 // whole file is read and verified first: a damaged file gives ErrDamaged and is
 // left as it is.
 func Open(path string) (*Store, error) {
-	s := &Store{path: path, pending: new(changes)}
+	s := &Store{path: path, pending: new(changeSet)}
 	if err := s.open(false); err != nil {
 		return nil, fmt.Errorf("open state file: %w", err)
 	}
 	return s, nil
 }
 
-func (s *Store) open(resume bool) error {
-	if err := create(s.path); err != nil {
+func (s *Store) open(lazy bool) error {
+	if err := createIfMissing(s.path); err != nil {
 		return err
 	}
 	file, err := openLocked(s.path)
 	if err != nil {
 		return err
 	}
-	sum, err := s.look(file, resume)
+	sum, err := s.verifyOnOpen(file, lazy)
 	size, err2 := file.Seek(0, io.SeekEnd)
 	if err = errors.Join(err, err2); err != nil {
 		file.Close()
 		return err
 	}
-	options := fileOptions()
-	options.InitialMmapSize = max(mapped, 2*int(size))
+	options := boltOptions()
+	options.InitialMmapSize = max(minMmapSize, 2*int(size))
 	options.OpenFile = func(string, int, os.FileMode) (*os.File, error) { return file, nil }
 	db, err := openBolt(s.path, options)
 	if err != nil {
 		return err
 	}
-	var at position
-	err = guard(func() error {
+	var at raftPosition
+	err = recoverBoltPanics(func() error {
 		return db.View(func(tx *bolt.Tx) (err error) {
 			at, err = readPosition(tx)
-			s.written.Store(&written{uint64(tx.ID()), at.index})
+			s.lastCommit.Store(&commitInfo{uint64(tx.ID()), at.index})
 			return err
 		})
 	})
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
-	db.AllocSize = growth
-	s.trace.begin(at.index, sum)
+	db.AllocSize = fileGrowthStep
+	s.sumHistory.reset(at.index, sum)
 	s.db, s.applied, s.durable = db, at, at
-	s.file, s.sum, s.lag = file, sum, newLag(at, sum)
+	s.file, s.checksumSum, s.backlog = file, sum, newBackupBacklog(at, sum)
 	return nil
 }
 
-// create makes an empty file where there is none, whole or not at all.
-func create(path string) error {
+// createIfMissing makes an empty file where there is none, whole or not at all.
+func createIfMissing(path string) error {
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	fresh := path + statedir.DotNew
-	if err := os.Remove(fresh); err != nil && !errors.Is(err, os.ErrNotExist) {
+	tempPath := path + statedir.SuffixNew
+	if err := os.Remove(tempPath); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if _, err := writeFile(fresh, Empty{}, position{}); err != nil {
+	if _, err := writeStateFile(tempPath, EmptyReader{}, raftPosition{}); err != nil {
 		return err
 	}
-	return atomicfile.Rename(fresh, path)
+	return atomicfile.Rename(tempPath, path)
 }
 
 // openLocked opens the file, and locks it against other processes.
@@ -146,19 +146,19 @@ func openLocked(path string) (*os.File, error) {
 	return nil, err
 }
 
-// look verifies the file, or its top where that will do, and returns the sum of its records.
-func (s *Store) look(file *os.File, resume bool) (uint64, error) {
-	if resume {
-		if sum, ok := glance(file); ok {
+// verifyOnOpen verifies the file, or its top where that will do, and returns the sum of its records.
+func (s *Store) verifyOnOpen(file *os.File, lazy bool) (uint64, error) {
+	if lazy {
+		if sum, ok := quickVerify(file); ok {
 			return sum, nil
 		}
 	}
-	sum, err := verify(file)
-	s.checked.Store(err == nil)
+	sum, err := verifyFile(file)
+	s.fullyVerified.Store(err == nil)
 	return sum, err
 }
 
-func fileOptions() *bolt.Options {
+func boltOptions() *bolt.Options {
 	return &bolt.Options{
 		Timeout:        2 * time.Second,
 		NoFreelistSync: true,
@@ -169,7 +169,7 @@ func fileOptions() *bolt.Options {
 }
 
 func openBolt(path string, options *bolt.Options) (db *bolt.DB, err error) {
-	err = guard(func() (err error) {
+	err = recoverBoltPanics(func() (err error) {
 		db, err = bolt.Open(path, 0o600, options)
 		return err
 	})
@@ -182,8 +182,8 @@ func openBolt(path string, options *bolt.Options) (db *bolt.DB, err error) {
 	return db, err
 }
 
-// writeEmpty makes the tables of a new file.
-func writeEmpty(tx *bolt.Tx) error {
+// initBuckets makes the tables of a new file.
+func initBuckets(tx *bolt.Tx) error {
 	meta, err := tx.CreateBucketIfNotExists(metaBucket)
 	if err != nil {
 		return err
@@ -191,35 +191,35 @@ func writeEmpty(tx *bolt.Tx) error {
 	if _, err := tx.CreateBucketIfNotExists(dataBucket); err != nil {
 		return err
 	}
-	if err := meta.Put(formatKey, seal(formatKey, formatValue)); err != nil {
+	if err := meta.Put(formatKey, withChecksum(formatKey, formatVersion)); err != nil {
 		return err
 	}
-	return writePosition(tx, position{}, 0)
+	return writePosition(tx, raftPosition{}, 0)
 }
 
-func readPosition(tx *bolt.Tx) (position, error) {
+func readPosition(tx *bolt.Tx) (raftPosition, error) {
 	meta := tx.Bucket(metaBucket)
 	if meta == nil || tx.Bucket(dataBucket) == nil {
-		return position{}, fmt.Errorf("%w: a table is missing", ErrDamaged)
+		return raftPosition{}, fmt.Errorf("%w: a table is missing", ErrDamaged)
 	}
-	format, ok := unseal(formatKey, meta.Get(formatKey))
+	format, ok := stripChecksum(formatKey, meta.Get(formatKey))
 	if !ok {
-		return position{}, fmt.Errorf("%w: format", ErrDamaged)
+		return raftPosition{}, fmt.Errorf("%w: format", ErrDamaged)
 	}
-	if string(format) != string(formatValue) {
-		return position{}, fmt.Errorf("state file has format %x, this version reads %x", format, formatValue)
+	if string(format) != string(formatVersion) {
+		return raftPosition{}, fmt.Errorf("state file has format %x, this version reads %x", format, formatVersion)
 	}
-	at, ok := unseal(appliedKey, meta.Get(appliedKey))
+	at, ok := stripChecksum(appliedKey, meta.Get(appliedKey))
 	if !ok || len(at) != 16 {
-		return position{}, fmt.Errorf("%w: applied index", ErrDamaged)
+		return raftPosition{}, fmt.Errorf("%w: applied index", ErrDamaged)
 	}
-	return position{binary.BigEndian.Uint64(at), binary.BigEndian.Uint64(at[8:])}, nil
+	return raftPosition{binary.BigEndian.Uint64(at), binary.BigEndian.Uint64(at[8:])}, nil
 }
 
-func writePosition(tx *bolt.Tx, at position, sum uint64) error {
+func writePosition(tx *bolt.Tx, at raftPosition, sum uint64) error {
 	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, at.index), at.term)
 	meta := tx.Bucket(metaBucket)
-	return errors.Join(meta.Put(appliedKey, seal(appliedKey, b)), meta.Put(sumKey, seal(sumKey, binary.BigEndian.AppendUint64(b, sum))))
+	return errors.Join(meta.Put(appliedKey, withChecksum(appliedKey, b)), meta.Put(checksumSumKey, withChecksum(checksumSumKey, binary.BigEndian.AppendUint64(b, sum))))
 }
 
 // Applied returns the index and term of the last entry applied, flushed or not.
@@ -229,16 +229,16 @@ func (s *Store) Applied() (index, term uint64) {
 	return s.applied.index, s.applied.term
 }
 
-// Durable returns the index of the last entry whose effects are on disk: the log
+// DurableIndex returns the index of the last entry whose effects are on disk: the log
 // may be cut up to it.
-func (s *Store) Durable() uint64 {
+func (s *Store) DurableIndex() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.durable.index
 }
 
-// Pending returns how many changed keys wait for Flush.
-func (s *Store) Pending() int {
+// PendingKeyCount returns how many changed keys wait for Flush.
+func (s *Store) PendingKeyCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.pending.Len()
@@ -248,72 +248,72 @@ func (s *Store) Pending() int {
 // nothing if it returns an error. The index must be above the last one applied.
 // fn must be a pure function of what it reads and may not call the Store.
 func (s *Store) Apply(index, term uint64, fn func(Writer) error) error {
-	return s.noticed(s.apply(index, term, fn))
+	return s.reportIfDamaged(s.apply(index, term, fn))
 }
 
 func (s *Store) apply(index, term uint64, fn func(Writer) error) error {
-	s.life.RLock()
-	defer s.life.RUnlock()
+	s.dbMu.RLock()
+	defer s.dbMu.RUnlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.usable(); err != nil {
+	if err := s.checkUsable(); err != nil {
 		return err
 	}
 	if index <= s.applied.index {
 		return fmt.Errorf("apply entry %d after entry %d", index, s.applied.index)
 	}
 	var written *Layer
-	var difference uint64
-	err := s.read(s.pending, func(r Reader) error {
+	var sumDelta uint64
+	err := s.readWithChanges(s.pending, func(r Reader) error {
 		written = NewLayer(r)
 		err := fn(written)
-		difference = written.difference()
+		sumDelta = written.checksumSumDelta()
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	written.changed.Scan(func(k string, v []byte) bool {
+	written.changes.Scan(func(k string, v []byte) bool {
 		s.pending.Set(k, v)
 		return true
 	})
-	s.applied = position{index, term}
-	s.trace.add(index, difference)
+	s.applied = raftPosition{index, term}
+	s.sumHistory.add(index, sumDelta)
 	return nil
 }
 
-func (s *Store) usable() error {
+func (s *Store) checkUsable() error {
 	if s.db == nil {
 		return ErrClosed
 	}
-	return s.broken
+	return s.fatalErr
 }
 
-// read runs fn over the given changes, the frozen ones and the file. The caller
+// readWithChanges runs fn over the given changes, the frozen ones and the file. The caller
 // holds life, and mu unless it ran begin itself.
-func (s *Store) read(top *changes, fn func(Reader) error) error {
-	tx, r, err := s.begin(top, nil)
+func (s *Store) readWithChanges(top *changeSet, fn func(Reader) error) error {
+	tx, r, err := s.beginLayeredRead(top, nil)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	return guardFaults(func() error { return fn(r) })
+	return recoverReadPanics(func() error { return fn(r) })
 }
 
-// begin opens a transaction of the file and lays the changes over it. It runs
+// beginLayeredRead opens a transaction of the file and lays the changes over it. It runs
 // under mu, so that the file has the frozen changes or none beyond them.
-func (s *Store) begin(top *changes, ending *atomic.Bool) (*bolt.Tx, Reader, error) {
-	if err := s.probe(); err != nil {
+func (s *Store) beginLayeredRead(top *changeSet, aborting *atomic.Bool) (*bolt.Tx, Reader, error) {
+	if err := s.checkNotRolledBack(); err != nil {
 		return nil, nil, err
 	}
 	var tx *bolt.Tx
 	var r Reader
-	err := guard(func() (err error) {
+	err := recoverBoltPanics(func() (err error) {
 		if tx, err = s.db.Begin(false); err != nil {
 			return err
 		}
-		f := readerOf(tx)
-		r, f.ending = f, ending
+		f := newFileReader(tx)
+		r, f.aborting = f, aborting
 		return nil
 	})
 	if err != nil {
@@ -322,7 +322,7 @@ func (s *Store) begin(top *changes, ending *atomic.Bool) (*bolt.Tx, Reader, erro
 		}
 		return nil, nil, err
 	}
-	for _, c := range []*changes{s.frozen, top} {
+	for _, c := range []*changeSet{s.inFlight, top} {
 		if c != nil && c.Len() > 0 {
 			r = &Layer{r, c}
 		}
@@ -334,112 +334,112 @@ func (s *Store) begin(top *changes, ending *atomic.Bool) (*bolt.Tx, Reader, erro
 // applied and flushed meanwhile; fn does not see them. It should be short (a file
 // that must grow waits for it) and may not call the Store.
 func (s *Store) View(fn func(Reader) error) error {
-	return s.ViewAt(func(r Reader, _ uint64) error { return fn(r) })
+	return s.ViewWithIndex(func(r Reader, _ uint64) error { return fn(r) })
 }
 
-// ViewAt is View that tells fn the index of the last entry applied.
-func (s *Store) ViewAt(fn func(r Reader, applied uint64) error) error {
-	return s.ViewEntry(func(r Reader, index, _ uint64) error { return fn(r, index) })
+// ViewWithIndex is View that tells fn the index of the last entry applied.
+func (s *Store) ViewWithIndex(fn func(r Reader, applied uint64) error) error {
+	return s.ViewWithPosition(func(r Reader, index, _ uint64) error { return fn(r, index) })
 }
 
-// ViewEntry is ViewAt that also tells the term of that entry.
-func (s *Store) ViewEntry(fn func(r Reader, index, term uint64) error) error {
-	s.life.RLock()
-	defer s.life.RUnlock()
+// ViewWithPosition is ViewWithIndex that also tells the term of that entry.
+func (s *Store) ViewWithPosition(fn func(r Reader, index, term uint64) error) error {
+	s.dbMu.RLock()
+	defer s.dbMu.RUnlock()
 	if s.db == nil {
 		return ErrClosed
 	}
 	s.mu.Lock()
 	at := s.applied
-	tx, r, err := s.begin(s.pending.Copy(), &s.ending)
+	tx, r, err := s.beginLayeredRead(s.pending.Copy(), &s.abortingScans)
 	s.mu.Unlock()
 	if err != nil {
-		return s.noticed(err)
+		return s.reportIfDamaged(err)
 	}
 	defer tx.Rollback()
-	var its error // may be of another file
-	if err := guardFaults(func() error { its = fn(r, at.index, at.term); return nil }); err != nil {
-		return s.noticed(err)
+	var fnErr error // may be of another file
+	if err := recoverReadPanics(func() error { fnErr = fn(r, at.index, at.term); return nil }); err != nil {
+		return s.reportIfDamaged(err)
 	}
-	return its
+	return fnErr
 }
 
 // Flush writes all pending changes and the applied index in one transaction and
-// returns when they are synced. After ErrFull it may be tried again; any other
+// returns when they are synced. After ErrDiskFull it may be tried again; any other
 // error stops the store for good.
 func (s *Store) Flush() error {
-	s.life.RLock()
-	defer s.life.RUnlock()
-	s.flushing.Lock()
-	defer s.flushing.Unlock()
-	return s.noticed(s.flush())
+	s.dbMu.RLock()
+	defer s.dbMu.RUnlock()
+	s.flushMu.Lock()
+	defer s.flushMu.Unlock()
+	return s.reportIfDamaged(s.flushLocked())
 }
 
-func (s *Store) flush() error {
-	at, err := s.freeze()
-	if err != nil || at == (position{}) {
+func (s *Store) flushLocked() error {
+	at, err := s.beginFlush()
+	if err != nil || at == (raftPosition{}) {
 		return err
 	}
-	sum := s.sum
-	if err = s.update(func(tx *bolt.Tx) error { return writeChanges(tx, s.frozen, at, &sum) }); err == nil {
-		s.sum = sum
-		s.lag.add(s.frozen)
+	sum := s.checksumSum
+	if err = s.update(func(tx *bolt.Tx) error { return writeChanges(tx, s.inFlight, at, &sum) }); err == nil {
+		s.checksumSum = sum
+		s.backlog.add(s.inFlight)
 	}
-	if isFull(err) {
-		err = fmt.Errorf("%w: %v", ErrFull, err)
+	if isDiskFull(err) {
+		err = fmt.Errorf("%w: %v", ErrDiskFull, err)
 	}
-	return s.thaw(at, err)
+	return s.finishFlush(at, err)
 }
 
-// freeze takes the pending changes; a zero position says that there are none.
-func (s *Store) freeze() (position, error) {
+// beginFlush takes the pending changes; a zero position says that there are none.
+func (s *Store) beginFlush() (raftPosition, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.usable(); err != nil {
-		return position{}, err
+	if err := s.checkUsable(); err != nil {
+		return raftPosition{}, err
 	}
 	if s.applied == s.durable {
-		return position{}, nil
+		return raftPosition{}, nil
 	}
-	s.frozen, s.pending = s.pending, new(changes)
+	s.inFlight, s.pending = s.pending, new(changeSet)
 	return s.applied, nil
 }
 
-// thaw ends a flush: the frozen changes are in the file, or again pending.
-func (s *Store) thaw(at position, err error) error {
+// finishFlush ends a flush: the frozen changes are in the file, or again pending.
+func (s *Store) finishFlush(at raftPosition, err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	frozen := s.frozen
-	s.frozen = nil
+	inFlight := s.inFlight
+	s.inFlight = nil
 	if err == nil {
 		s.durable = at
 		return nil
 	}
 	s.pending.Scan(func(k string, v []byte) bool {
-		frozen.Set(k, v)
+		inFlight.Set(k, v)
 		return true
 	})
-	s.pending = frozen
+	s.pending = inFlight
 	err = fmt.Errorf("flush state file: %w", err)
-	if !errors.Is(err, ErrFull) {
-		s.broken = err
+	if !errors.Is(err, ErrDiskFull) {
+		s.fatalErr = err
 	}
 	return err
 }
 
-func writeChanges(tx *bolt.Tx, c *changes, at position, sum *uint64) (err error) {
-	before, seen := readerOf(tx), map[uint64]bool{}
+func writeChanges(tx *bolt.Tx, c *changeSet, at raftPosition, sum *uint64) (err error) {
+	before, seen := newFileReader(tx), map[uint64]bool{}
 	data := tx.Bucket(dataBucket)
 	c.Scan(func(k string, v []byte) bool {
 		key := []byte(k)
-		if old := before.beforeWrite(key, v == nil, seen); old != nil {
-			*sum -= uint64(checksum(key, old))
+		if old := before.verifyBeforeWrite(key, v == nil, seen); old != nil {
+			*sum -= uint64(recordChecksum(key, old))
 		}
 		if v == nil {
 			err = data.Delete(key)
 		} else {
-			stored := seal(key, v)
-			*sum += share(stored)
+			stored := withChecksum(key, v)
+			*sum += storedChecksum(stored)
 			err = data.Put(key, stored)
 		}
 		return err == nil
@@ -450,31 +450,31 @@ func writeChanges(tx *bolt.Tx, c *changes, at position, sum *uint64) (err error)
 	return writePosition(tx, at, *sum)
 }
 
-func isFull(err error) bool {
+func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // Close flushes and closes the file. Close again does nothing.
 func (s *Store) Close() error {
-	s.EndWalks()
-	s.life.Lock()
-	defer s.life.Unlock()
+	s.AbortLongScans()
+	s.dbMu.Lock()
+	defer s.dbMu.Unlock()
 	if s.db == nil {
 		return nil
 	}
 	var err error
-	if s.broken == nil {
-		err = s.flush()
+	if s.fatalErr == nil {
+		err = s.flushLocked()
 	}
-	if s.broken == nil && s.second.store != nil {
-		_ = s.follow(nil) // else it stays as it is, and the log has the rest
+	if s.fatalErr == nil && s.backup.store != nil {
+		_ = s.updateBackupIncrementally(nil) // else it stays as it is, and the log has the rest
 	}
-	return errors.Join(err, s.shut())
+	return errors.Join(err, s.closeFiles())
 }
 
-func (s *Store) shut() error {
-	s.second.close()
+func (s *Store) closeFiles() error {
+	s.backup.close()
 	db := s.db
 	s.db = nil
-	return guard(db.Close)
+	return recoverBoltPanics(db.Close)
 }

@@ -16,25 +16,25 @@ import (
 // errors.ErrUnsupported says that the file system makes no holes.
 // The second copy is trimmed, too.
 func (s *Store) Trim(ctx context.Context) error {
-	if err := s.trim(ctx); err != nil {
-		return s.noticed(err)
+	if err := s.trimFile(ctx); err != nil {
+		return s.reportIfDamaged(err)
 	}
-	s.trimSecond(ctx)
+	s.trimBackup(ctx)
 	return nil
 }
 
-func (s *Store) trim(ctx context.Context) error {
+func (s *Store) trimFile(ctx context.Context) error {
 	if err := s.Flush(); err != nil {
 		return err
 	}
-	tx, file, err := s.holdStill(ctx)
+	tx, file, err := s.blockWriters(ctx)
 	if err != nil {
 		return fmt.Errorf("trim state file: %w", err)
 	}
 	defer file.Close()
-	err = punchUnused(ctx, file)
+	err = punchUnusedPages(ctx, file)
 	if tx.Rollback(); !errors.Is(err, ErrDamaged) {
-		err = errors.Join(err, s.relistInUse())
+		err = errors.Join(err, s.lockAndWriteFreeList())
 	}
 	if err != nil {
 		return fmt.Errorf("trim state file: %w", err)
@@ -42,39 +42,39 @@ func (s *Store) trim(ctx context.Context) error {
 	return nil
 }
 
-func (s *Store) relistInUse() error {
-	s.life.RLock()
-	defer s.life.RUnlock()
-	s.flushing.Lock()
-	defer s.flushing.Unlock()
+func (s *Store) lockAndWriteFreeList() error {
+	s.dbMu.RLock()
+	defer s.dbMu.RUnlock()
+	s.flushMu.Lock()
+	defer s.flushMu.Unlock()
 	if s.db == nil {
 		return nil
 	}
-	return s.relist()
+	return s.writeFreeList()
 }
 
-// holdStill returns the file, and a transaction that keeps everybody from writing it.
+// blockWriters returns the file, and a transaction that keeps everybody from writing it.
 //
 // Invariant: until that ends, every reader and both meta pages have the same tree, and no list of free pages:
 // to write one takes room.
-func (s *Store) holdStill(ctx context.Context) (tx *bolt.Tx, file *os.File, err error) {
-	for !s.life.TryLock() { // Lock would have all readers wait behind a slow one
+func (s *Store) blockWriters(ctx context.Context) (tx *bolt.Tx, file *os.File, err error) {
+	for !s.dbMu.TryLock() { // Lock would have all readers wait behind a slow one
 		select {
 		case <-ctx.Done():
 			return nil, nil, ctx.Err()
 		case <-time.After(5 * time.Millisecond):
 		}
 	}
-	defer s.life.Unlock()
+	defer s.dbMu.Unlock()
 	if s.db == nil {
 		return nil, nil, ErrClosed
 	}
 	if file, err = os.OpenFile(s.path, os.O_RDWR, 0); err != nil {
 		return nil, nil, err
 	}
-	err = guard(func() (err error) {
+	err = recoverBoltPanics(func() (err error) {
 		for range 2 {
-			if err := s.commit(func(*bolt.Tx) error { return nil }, math.MaxInt64); err != nil {
+			if err := s.commitTx(func(*bolt.Tx) error { return nil }, math.MaxInt64); err != nil {
 				return err
 			}
 		}
@@ -88,25 +88,25 @@ func (s *Store) holdStill(ctx context.Context) (tx *bolt.Tx, file *os.File, err 
 	return tx, file, nil
 }
 
-// punchUnused makes holes of the pages that a walk through the whole file does not come to.
-func punchUnused(ctx context.Context, file *os.File) error {
-	m, err := newestMeta(file)
+// punchUnusedPages makes holes of the pages that a walk through the whole file does not come to.
+func punchUnusedPages(ctx context.Context, file *os.File) error {
+	m, err := readNewestMetaPage(file)
 	if err != nil {
 		return err
 	}
-	end := m.end
-	v := newVerifier(file, m)
-	v.stop = ctx.Err
-	if err := v.tree(m); err != nil {
+	end := m.pageCount
+	v := newFileVerifier(file, m)
+	v.checkAbort = ctx.Err
+	if err := v.verifyTree(m); err != nil {
 		return err
 	}
 	from := uint64(2) // behind the meta pages
 	for page := from; page <= end; page++ {
-		if _, used := v.seen[page]; !used && page < end {
+		if _, used := v.usedPages[page]; !used && page < end {
 			continue
 		}
 		if page > from {
-			if err := punch(file, int64(from)*pageSize, int64(page-from)*pageSize); err != nil {
+			if err := punchFileHole(file, int64(from)*pageSize, int64(page-from)*pageSize); err != nil {
 				return err
 			}
 		}

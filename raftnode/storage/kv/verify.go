@@ -16,133 +16,133 @@ const pageSize = 4096
 // The file format of bbolt 1.5 (pages, meta pages and buckets of its package internal/common), as
 // far as verify needs it. All boxes are little-endian.
 const (
-	metaMagic   = 0xED0CDAED
-	metaVersion = 2
-	branchPage  = 0x01
-	leafPage    = 0x02
-	bucketFlag  = 0x01
-	headSize    = 16 // id u64, flags u16, count u16, overflow u32
-	elemSize    = 16 // branch: pos, ksize u32, page u64; leaf: flags, pos, ksize, vsize u32
-	metaSize    = 64 // behind the head
-	bucketSize  = 16 // root u64, sequence u64
-	maxDepth    = 24
-	maxPage     = 1 << 40
-	maxList     = 1 << 16 // pages of the list of free ones: enough for 128 GiB
-	// maxOverflow is in pages: bbolt puts at least two entries into a page.
-	maxOverflow = 4 * (MaxValue + MaxKey) / pageSize
+	metaMagic         = 0xED0CDAED
+	metaVersion       = 2
+	branchPageFlag    = 0x01
+	leafPageFlag      = 0x02
+	bucketFlag        = 0x01
+	pageHeaderSize    = 16 // id u64, flags u16, count u16, overflow u32
+	elementHeaderSize = 16 // branch: pos, ksize u32, page u64; leaf: flags, pos, ksize, vsize u32
+	metaDataSize      = 64 // behind the head
+	bucketHeaderSize  = 16 // root u64, sequence u64
+	maxTreeDepth      = 24
+	maxPageID         = 1 << 40
+	maxFreeListPages  = 1 << 16 // pages of the list of free ones: enough for 128 GiB
+	// maxOverflowPages is in pages: bbolt puts at least two entries into a page.
+	maxOverflowPages = 4 * (MaxValueSize + MaxKeySize) / pageSize
 )
 
-// verifier walks a whole file by ordinary reads. bbolt itself trusts its pages: on
+// fileVerifier walks a whole file by ordinary reads. bbolt itself trusts its pages: on
 // a bad one it panics, on some paths in a goroutine where nobody can recover, or
 // finds nothing where something is.
-type verifier struct {
-	file io.ReaderAt
-	end  uint64              // pages from here on are not in use
-	seen map[uint64]struct{} // in use
-	free freeList
-	stop func() error // ends the walk with its error; nil: nothing does
+type fileVerifier struct {
+	file       io.ReaderAt
+	pageCount  uint64              // pages from here on are not in use
+	usedPages  map[uint64]struct{} // in use
+	freePages  freeList
+	checkAbort func() error // ends the walk with its error; nil: nothing does
 
-	table  []byte // the entry of the records in the root page
-	leaves int    // their level, plus one; zero before the first
-	sum    uint64 // of the records so far
-	notes  notes
+	dataBucketValue []byte // the entry of the records in the root page
+	leafDepth       int    // their level, plus one; zero before the first
+	checksumSum     uint64 // of the records so far
+	metadata        fileMetadata
 }
 
-func newVerifier(file io.ReaderAt, m metaPage) *verifier {
-	return &verifier{file: file, end: m.end, seen: map[uint64]struct{}{}}
+func newFileVerifier(file io.ReaderAt, m metaPage) *fileVerifier {
+	return &fileVerifier{file: file, pageCount: m.pageCount, usedPages: map[uint64]struct{}{}}
 }
 
-// verify reads the whole file and checks its tree, the order of its keys and the
+// verifyFile reads the whole file and checks its tree, the order of its keys and the
 // checksum of every value. It returns ErrDamaged or the error of a failed read.
-func verify(file io.ReaderAt) (sum uint64, err error) {
-	m, err := newestMeta(file)
+func verifyFile(file io.ReaderAt) (sum uint64, err error) {
+	m, err := readNewestMetaPage(file)
 	if err != nil {
 		return 0, err
 	}
-	v := newVerifier(file, m)
-	err = v.tree(m)
-	return v.sum, err
+	v := newFileVerifier(file, m)
+	err = v.verifyTree(m)
+	return v.checksumSum, err
 }
 
-// tree checks both tables, and that the records are those that were written.
-func (v *verifier) tree(m metaPage) error {
-	if err := v.top(m); err != nil {
+// verifyTree checks both tables, and that the records are those that were written.
+func (v *fileVerifier) verifyTree(m metaPage) error {
+	if err := v.verifyTopLevel(m); err != nil {
 		return err
 	}
-	if err := v.walk(v.table, v.record); err != nil {
+	if err := v.verifyBucket(v.dataBucketValue, v.verifyDataRecord); err != nil {
 		return err
 	}
-	if want, ok := v.notes.sum(); ok && want != v.sum {
-		return errSum
+	if want, ok := v.metadata.storedSum(); ok && want != v.checksumSum {
+		return errSumMismatch
 	}
 	return nil
 }
 
-// top checks all but the records.
-func (v *verifier) top(m metaPage) error {
-	if m.list != noList {
-		if err := v.list(m.list); err != nil {
+// verifyTopLevel checks all but the records.
+func (v *fileVerifier) verifyTopLevel(m metaPage) error {
+	if m.freeListID != noFreeListPage {
+		if err := v.verifyFreeList(m.freeListID); err != nil {
 			return err
 		}
 	}
-	return v.page(m.root, bounds{}, 0, v.bucket)
+	return v.verifyPage(m.rootID, keyBounds{}, 0, v.verifyRootElement)
 }
 
-// list reads the list of free pages. That none of them is in use shows as the others are loaded.
-func (v *verifier) list(id uint64) error {
-	b, err := readPages(v.file, id, v.end, min(v.end/(pageSize/8)+1, maxList))
+// verifyFreeList reads the list of free pages. That none of them is in use shows as the others are loaded.
+func (v *fileVerifier) verifyFreeList(id uint64) error {
+	b, err := readPageWithOverflow(v.file, id, v.pageCount, min(v.pageCount/(pageSize/8)+1, maxFreeListPages))
 	if err != nil {
 		return err
 	}
-	free, ok := listOf(b)
+	free, ok := parseFreeList(b)
 	for i, last := 0, uint64(1); ok && i < free.len(); i++ {
-		ok, last = last < free.at(i) && free.at(i) < v.end, free.at(i)
+		ok, last = last < free.pageIDAt(i) && free.pageIDAt(i) < v.pageCount, free.pageIDAt(i)
 	}
 	if !ok {
-		return damaged("list of free pages")
+		return damageErrorf("list of free pages")
 	}
-	v.free = free
-	return v.use(id, b)
+	v.freePages = free
+	return v.markUsed(id, b)
 }
 
-func damaged(format string, args ...any) error {
+func damageErrorf(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)
 }
 
 // metaPage tells the root page, the list of free pages and the first page not in use, as of a transaction.
 type metaPage struct {
-	root, list, end, tx uint64
-	stamp               uint64 // see resume.go
-	before              uint64 // the root of the other meta page
+	rootID, freeListID, pageCount, txID uint64
+	rootChecksum                        uint64 // see lazyopen.go
+	previousRootID                      uint64 // the root of the other meta page
 }
 
-// parseMeta reads a meta page; false unless it is valid.
-func parseMeta(page []byte) (metaPage, bool) {
-	le, m, h := binary.LittleEndian, page[headSize:], fnv.New64a()
+// parseMetaPage reads a meta page; false unless it is valid.
+func parseMetaPage(page []byte) (metaPage, bool) {
+	le, m, h := binary.LittleEndian, page[pageHeaderSize:], fnv.New64a()
 	h.Write(m[:56])
 	ok := le.Uint32(m) == metaMagic && le.Uint32(m[4:]) == metaVersion && le.Uint32(m[8:]) == pageSize && le.Uint64(m[56:]) == h.Sum64()
-	return metaPage{root: le.Uint64(m[16:]), list: le.Uint64(m[32:]), end: le.Uint64(m[40:]), tx: le.Uint64(m[48:]), stamp: le.Uint64(page[stampAt:])}, ok
+	return metaPage{rootID: le.Uint64(m[16:]), freeListID: le.Uint64(m[32:]), pageCount: le.Uint64(m[40:]), txID: le.Uint64(m[48:]), rootChecksum: le.Uint64(page[rootChecksumOffset:])}, ok
 }
 
-// newestMeta returns the newest valid meta page, as bbolt would choose.
-func newestMeta(file io.ReaderAt) (newest metaPage, err error) {
+// readNewestMetaPage returns the newest valid meta page, as bbolt would choose.
+func readNewestMetaPage(file io.ReaderAt) (newest metaPage, err error) {
 	found := false
 	for i := range int64(2) {
-		b := make([]byte, stampAt+8)
+		b := make([]byte, rootChecksumOffset+8)
 		if err := readAt(file, b, i*pageSize); err != nil && !errors.Is(err, ErrDamaged) {
 			return newest, err
 		}
-		switch m, ok := parseMeta(b); {
+		switch m, ok := parseMetaPage(b); {
 		case !ok:
-		case !found || m.tx > newest.tx:
-			m.before = newest.root
+		case !found || m.txID > newest.txID:
+			m.previousRootID = newest.rootID
 			found, newest = true, m
 		default:
-			newest.before = m.root
+			newest.previousRootID = m.rootID
 		}
 	}
 	if !found {
-		return newest, damaged("no valid meta page")
+		return newest, damageErrorf("no valid meta page")
 	}
 	return newest, nil
 }
@@ -151,139 +151,139 @@ func readAt(file io.ReaderAt, b []byte, off int64) error {
 	_, err := file.ReadAt(b, off)
 	switch {
 	case errors.Is(err, io.EOF):
-		return damaged("ends at byte %d", off)
+		return damageErrorf("ends at byte %d", off)
 	case errors.Is(err, syscall.EIO):
-		return damaged("byte %d: %v", off, err)
+		return damageErrorf("byte %d: %v", off, err)
 	}
 	return err
 }
 
-// readPages reads a page and its overflow pages, of which it may have so many.
-func readPages(file io.ReaderAt, id, end, most uint64) ([]byte, error) {
-	if id < 2 || id >= end || id > maxPage {
-		return nil, damaged("page %d of %d", id, end)
+// readPageWithOverflow reads a page and its overflow pages, of which it may have so many.
+func readPageWithOverflow(file io.ReaderAt, id, end, overflowLimit uint64) ([]byte, error) {
+	if id < 2 || id >= end || id > maxPageID {
+		return nil, damageErrorf("page %d of %d", id, end)
 	}
 	b := make([]byte, pageSize)
 	if err := readAt(file, b, int64(id)*pageSize); err != nil {
 		return nil, err
 	}
-	more := uint64(binary.LittleEndian.Uint32(b[12:]))
-	if binary.LittleEndian.Uint64(b) != id || id+more >= end || more > most {
-		return nil, damaged("head of page %d", id)
+	overflow := uint64(binary.LittleEndian.Uint32(b[12:]))
+	if binary.LittleEndian.Uint64(b) != id || id+overflow >= end || overflow > overflowLimit {
+		return nil, damageErrorf("head of page %d", id)
 	}
-	if more == 0 {
+	if overflow == 0 {
 		return b, nil
 	}
-	b = append(b, make([]byte, more*pageSize)...)
+	b = append(b, make([]byte, overflow*pageSize)...)
 	return b, readAt(file, b[pageSize:], int64(id+1)*pageSize)
 }
 
-// bounds are the keys that a page may hold: it begins with first, and ends below high (nil: no bound).
-type bounds struct{ first, high []byte }
+// keyBounds are the keys that a page may hold: it begins with first, and ends below high (nil: no bound).
+type keyBounds struct{ first, high []byte }
 
-func (b bounds) hold(p page) bool {
-	return (b.first == nil || p.begins(b.first)) && (b.high == nil || p.count > 0 && bytes.Compare(p.key(p.count-1), b.high) < 0)
+func (b keyBounds) containsPage(p treePage) bool {
+	return (b.first == nil || p.hasFirstKey(b.first)) && (b.high == nil || p.elementCount > 0 && bytes.Compare(p.keyAt(p.elementCount-1), b.high) < 0)
 }
 
-// leafFunc checks one entry of a leaf.
-type leafFunc func(isBucket bool, key, value []byte) error
+// leafCheckFunc checks one entry of a leaf.
+type leafCheckFunc func(isBucket bool, key, value []byte) error
 
-// page checks the page id and all below it.
-func (v *verifier) page(id uint64, within bounds, depth int, leaf leafFunc) error {
-	if depth > maxDepth {
-		return damaged("page %d: too deep", id)
+// verifyPage checks the page id and all below it.
+func (v *fileVerifier) verifyPage(id uint64, within keyBounds, depth int, leaf leafCheckFunc) error {
+	if depth > maxTreeDepth {
+		return damageErrorf("page %d: too deep", id)
 	}
-	if v.stop != nil && v.stop() != nil {
-		return v.stop()
+	if v.checkAbort != nil && v.checkAbort() != nil {
+		return v.checkAbort()
 	}
-	b, err := readPages(v.file, id, v.end, maxOverflow)
+	b, err := readPageWithOverflow(v.file, id, v.pageCount, maxOverflowPages)
 	if err == nil {
-		err = v.use(id, b)
+		err = v.markUsed(id, b)
 	}
 	if err != nil {
 		return err
 	}
-	return v.elements(id, b, within, depth, leaf)
+	return v.verifyElements(id, b, within, depth, leaf)
 }
 
-// use notes that a page and its overflow pages are in use.
-func (v *verifier) use(id uint64, b []byte) error {
+// markUsed notes that a page and its overflow pages are in use.
+func (v *fileVerifier) markUsed(id uint64, b []byte) error {
 	for p := id; p < id+uint64(len(b)/pageSize); p++ {
-		if _, twice := v.seen[p]; twice || v.free.has(p) {
-			return damaged("page %d is used twice, or free", p)
+		if _, twice := v.usedPages[p]; twice || v.freePages.contains(p) {
+			return damageErrorf("page %d is used twice, or free", p)
 		}
-		v.seen[p] = struct{}{}
+		v.usedPages[p] = struct{}{}
 	}
 	return nil
 }
 
-// elements checks the entries of a page, which begins at b and ends with it.
-func (v *verifier) elements(id uint64, b []byte, within bounds, depth int, leaf leafFunc) error {
-	p, ok := pageOf(b)
-	if p.leaf && v.leaves == 0 {
-		v.leaves = depth + 1
+// verifyElements checks the entries of a page, which begins at b and ends with it.
+func (v *fileVerifier) verifyElements(id uint64, b []byte, within keyBounds, depth int, leaf leafCheckFunc) error {
+	p, ok := parsePage(b)
+	if p.isLeaf && v.leafDepth == 0 {
+		v.leafDepth = depth + 1
 	}
-	if !ok || p.leaf != (v.leaves == depth+1) {
-		return damaged("head of page %d", id)
+	if !ok || p.isLeaf != (v.leafDepth == depth+1) {
+		return damageErrorf("head of page %d", id)
 	}
-	if err := p.inOrder(); err != nil {
-		return damaged("%v", err)
+	if err := p.checkLayout(); err != nil {
+		return damageErrorf("%v", err)
 	}
-	if !within.hold(p) {
-		return damaged("keys of page %d", id)
+	if !within.containsPage(p) {
+		return damageErrorf("keys of page %d", id)
 	}
 	var err error
-	for i := 0; i < p.count && err == nil; i++ {
-		switch e, _ := p.at(i); {
-		case p.leaf:
-			err = leaf(e.bucket, e.key, e.value)
-		case i+1 < p.count:
-			err = v.page(e.page, bounds{e.key, p.key(i + 1)}, depth+1, leaf)
+	for i := 0; i < p.elementCount && err == nil; i++ {
+		switch e, _ := p.elementAt(i); {
+		case p.isLeaf:
+			err = leaf(e.isBucket, e.key, e.value)
+		case i+1 < p.elementCount:
+			err = v.verifyPage(e.childID, keyBounds{e.key, p.keyAt(i + 1)}, depth+1, leaf)
 		default:
-			err = v.page(e.page, bounds{e.key, within.high}, depth+1, leaf)
+			err = v.verifyPage(e.childID, keyBounds{e.key, within.high}, depth+1, leaf)
 		}
 	}
 	return err
 }
 
-// bucket checks an entry of the root: it must be one of our two tables. That of the records is left for later.
-func (v *verifier) bucket(isBucket bool, key, value []byte) error {
+// verifyRootElement checks an entry of the root: it must be one of our two tables. That of the records is left for later.
+func (v *fileVerifier) verifyRootElement(isBucket bool, key, value []byte) error {
 	switch {
 	case isBucket && bytes.Equal(key, dataBucket):
-		v.table = value
+		v.dataBucketValue = value
 		return nil
 	case isBucket && bytes.Equal(key, metaBucket):
-		return v.walk(value, v.note)
+		return v.verifyBucket(value, v.verifyMetaRecord)
 	}
-	return damaged("table %q", key)
+	return damageErrorf("table %q", key)
 }
 
-// walk checks a table, by its entry in the root page.
-func (v *verifier) walk(table []byte, entry leafFunc) error {
-	if len(table) < bucketSize {
-		return damaged("a table is missing")
+// verifyBucket checks a table, by its entry in the root page.
+func (v *fileVerifier) verifyBucket(bucketValue []byte, entry leafCheckFunc) error {
+	if len(bucketValue) < bucketHeaderSize {
+		return damageErrorf("a table is missing")
 	}
-	v.leaves = 0
-	if root := binary.LittleEndian.Uint64(table); root != 0 {
-		return v.page(root, bounds{}, 0, entry)
+	v.leafDepth = 0
+	if root := binary.LittleEndian.Uint64(bucketValue); root != 0 {
+		return v.verifyPage(root, keyBounds{}, 0, entry)
 	}
-	return v.elements(0, table[bucketSize:], bounds{}, maxDepth, entry)
+	return v.verifyElements(0, bucketValue[bucketHeaderSize:], keyBounds{}, maxTreeDepth, entry)
 }
 
-func (v *verifier) record(isBucket bool, key, value []byte) error {
-	v.sum += share(value)
-	return v.entry(isBucket, key, value)
+func (v *fileVerifier) verifyDataRecord(isBucket bool, key, value []byte) error {
+	v.checksumSum += storedChecksum(value)
+	return v.verifyChecksum(isBucket, key, value)
 }
 
-func (v *verifier) note(isBucket bool, key, value []byte) error {
-	plain, _ := unseal(key, value)
-	v.notes.take(key, plain)
-	return v.entry(isBucket, key, value)
+func (v *fileVerifier) verifyMetaRecord(isBucket bool, key, value []byte) error {
+	plain, _ := stripChecksum(key, value)
+	v.metadata.addRecord(key, plain)
+	return v.verifyChecksum(isBucket, key, value)
 }
 
-func (v *verifier) entry(isBucket bool, key, value []byte) error {
-	if _, ok := unseal(key, value); !ok || isBucket {
-		return damaged("checksum of key %x", key)
+func (v *fileVerifier) verifyChecksum(isBucket bool, key, value []byte) error {
+	if _, ok := stripChecksum(key, value); !ok || isBucket {
+		return damageErrorf("checksum of key %x", key)
 	}
 	return nil
 }

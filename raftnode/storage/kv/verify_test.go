@@ -15,25 +15,25 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// filled returns the bytes of a state file of a few hundred pages with branches
+// populatedStateFile returns the bytes of a state file of a few hundred pages with branches
 // and overflow pages, and what Hash says of it.
-func filled(t testing.TB) ([]byte, [32]byte) {
+func populatedStateFile(t testing.TB) ([]byte, [32]byte) {
 	t.Helper()
-	s := newStore(t)
+	s := newTestStore(t)
 	for i := range 60 {
 		var pairs []string
 		for j := range 40 {
 			pairs = append(pairs, fmt.Sprintf("%04d=%s", (i*977+j*131)%3000, strings.Repeat("x", (i*j)%600)))
 		}
 		pairs = append(pairs, fmt.Sprintf("big%d=%s", i%3, strings.Repeat("y", 9000)))
-		apply(t, s, uint64(i+1), pairs...)
+		mustApply(t, s, uint64(i+1), pairs...)
 		if i%7 == 0 {
-			flush(t, s)
+			mustFlush(t, s)
 		}
 	}
-	flush(t, s)
+	mustFlush(t, s)
 	var sum [32]byte
-	if err := s.View(func(r Reader) error { sum = Hash(r); return nil }); err != nil {
+	if err := s.View(func(r Reader) error { sum = HashState(r); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(s.path)
@@ -43,10 +43,10 @@ func filled(t testing.TB) ([]byte, [32]byte) {
 	return b, sum
 }
 
-// TestFlippedBitsAreFoundOrHarmless flips bits all over a file: Open says
+// TestOpen_BitFlipsAreDetectedOrHarmless flips bits all over a file: Open says
 // ErrDamaged, or everything in it is as it was.
-func TestFlippedBitsAreFoundOrHarmless(t *testing.T) {
-	b, want := filled(t)
+func TestOpen_BitFlipsAreDetectedOrHarmless(t *testing.T) {
+	b, want := populatedStateFile(t)
 	rnd := rand.New(rand.NewPCG(3, 4))
 	found := 0
 	const flips = 300
@@ -57,7 +57,7 @@ func TestFlippedBitsAreFoundOrHarmless(t *testing.T) {
 		}
 		bit := byte(1) << rnd.IntN(8)
 		b[at] ^= bit
-		sum, err := load(t, b)
+		sum, err := openAndHash(t, b)
 		b[at] ^= bit
 		switch {
 		case errors.Is(err, ErrDamaged):
@@ -73,7 +73,7 @@ func TestFlippedBitsAreFoundOrHarmless(t *testing.T) {
 	}
 }
 
-func load(t testing.TB, b []byte) (sum [32]byte, err error) {
+func openAndHash(t testing.TB, b []byte) (sum [32]byte, err error) {
 	path := filepath.Join(t.TempDir(), "flipped.db")
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
@@ -83,22 +83,22 @@ func load(t testing.TB, b []byte) (sum [32]byte, err error) {
 		return sum, err
 	}
 	defer s.Close()
-	return sum, s.View(func(r Reader) error { sum = Hash(r); return nil })
+	return sum, s.View(func(r Reader) error { sum = HashState(r); return nil })
 }
 
-func TestCutFilesAreDamaged(t *testing.T) {
-	b, _ := filled(t)
+func TestOpen_DetectsTruncatedFile(t *testing.T) {
+	b, _ := populatedStateFile(t)
 	for _, n := range []int{0, 1, 4096, 8192, 16384, len(b) / 2, len(b) - 1} {
-		if _, err := load(t, b[:n]); !errors.Is(err, ErrDamaged) && n != len(b)-1 {
+		if _, err := openAndHash(t, b[:n]); !errors.Is(err, ErrDamaged) && n != len(b)-1 {
 			t.Errorf("cut to %d bytes: got %v, want ErrDamaged", n, err)
 		}
 	}
 }
 
-func TestDamageWhileRunning(t *testing.T) {
-	s := newStore(t)
-	apply(t, s, 1, "needle=value", "other=fine")
-	flush(t, s)
+func TestView_DetectsCorruptionWhileOpen(t *testing.T) {
+	s := newTestStore(t)
+	mustApply(t, s, 1, "needle=value", "other=fine")
+	mustFlush(t, s)
 	b, err := os.ReadFile(s.path)
 	if err != nil {
 		t.Fatal(err)
@@ -124,31 +124,31 @@ func TestDamageWhileRunning(t *testing.T) {
 	if err := read("other"); err != nil {
 		t.Errorf("a good key: %v", err)
 	}
-	_, copied := s.Copy(filepath.Join(t.TempDir(), "copy"))
+	_, copied := s.WriteSnapshot(filepath.Join(t.TempDir(), "copy"))
 	if !errors.Is(copied, ErrDamaged) {
 		t.Errorf("copy: got %v, want ErrDamaged", copied)
 	}
 }
 
-func TestFileCutWhileRunning(t *testing.T) {
-	s := newStore(t)
+func TestView_DetectsTruncationWhileOpen(t *testing.T) {
+	s := newTestStore(t)
 	for i := range uint64(50) {
-		apply(t, s, i+1, fmt.Sprintf("key%d=%s", i, strings.Repeat("z", 3000)))
+		mustApply(t, s, i+1, fmt.Sprintf("key%d=%s", i, strings.Repeat("z", 3000)))
 	}
-	flush(t, s)
+	mustFlush(t, s)
 	if err := os.Truncate(s.path, 8192); err != nil {
 		t.Fatal(err)
 	}
-	err := s.View(func(r Reader) error { Hash(r); return nil })
+	err := s.View(func(r Reader) error { HashState(r); return nil })
 	if !errors.Is(err, ErrDamaged) {
 		t.Errorf("got %v, want ErrDamaged", err)
 	}
 }
 
-func TestUnknownFormatIsRefused(t *testing.T) {
-	s := newStore(t)
+func TestOpen_RejectsUnknownFormat(t *testing.T) {
+	s := newTestStore(t)
 	err := s.db.Update(func(tx *bolt.Tx) error {
-		return tx.Bucket(metaBucket).Put(formatKey, seal(formatKey, []byte{9}))
+		return tx.Bucket(metaBucket).Put(formatKey, withChecksum(formatKey, []byte{9}))
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -161,10 +161,10 @@ func TestUnknownFormatIsRefused(t *testing.T) {
 
 // FuzzVerify reads files of any bytes, and good ones with some bytes changed.
 func FuzzVerify(f *testing.F) {
-	s := newStore(f)
+	s := newTestStore(f)
 	for i := range uint64(3) {
-		apply(f, s, i+1, fmt.Sprintf("key%d=%s", i, strings.Repeat("v", 2000)))
-		flush(f, s)
+		mustApply(f, s, i+1, fmt.Sprintf("key%d=%s", i, strings.Repeat("v", 2000)))
+		mustFlush(f, s)
 	}
 	good, err := os.ReadFile(s.path)
 	if err != nil {
@@ -179,22 +179,22 @@ func FuzzVerify(f *testing.F) {
 		copy(b[at:], change)
 		// The sum of a meta page that was changed is made right again, or nothing else is looked at.
 		for meta := range 2 {
-			m := b[meta*pageSize+headSize:][:64]
+			m := b[meta*pageSize+pageHeaderSize:][:64]
 			h := fnv.New64a()
 			h.Write(m[:56])
 			binary.LittleEndian.PutUint64(m[56:], h.Sum64())
 		}
-		if _, err := verify(bytes.NewReader(b)); err != nil && !errors.Is(err, ErrDamaged) {
+		if _, err := verifyFile(bytes.NewReader(b)); err != nil && !errors.Is(err, ErrDamaged) {
 			t.Error(err)
 		}
 	})
 }
 
-func TestPutRefusesWhatTheFileCannotHold(t *testing.T) {
+func TestPut_EnforcesSizeLimits(t *testing.T) {
 	for name, put := range map[string]func(*Layer){
 		"empty key":   func(l *Layer) { l.Put(nil, nil) },
-		"long key":    func(l *Layer) { l.Put(make([]byte, MaxKey+1), nil) },
-		"large value": func(l *Layer) { l.Put([]byte{1}, make([]byte, MaxValue+1)) },
+		"long key":    func(l *Layer) { l.Put(make([]byte, MaxKeySize+1), nil) },
+		"large value": func(l *Layer) { l.Put([]byte{1}, make([]byte, MaxValueSize+1)) },
 	} {
 		func() {
 			defer func() {
@@ -202,13 +202,13 @@ func TestPutRefusesWhatTheFileCannotHold(t *testing.T) {
 					t.Errorf("%s: accepted", name)
 				}
 			}()
-			put(NewLayer(Empty{}))
+			put(NewLayer(EmptyReader{}))
 		}()
 	}
-	s := newStore(t)
+	s := newTestStore(t)
 	err := s.Apply(1, 1, func(w Writer) error {
-		w.Put(make([]byte, MaxKey), make([]byte, MaxValue))
-		w.Put(append(make([]byte, MaxKey-1), 1), make([]byte, MaxValue))
+		w.Put(make([]byte, MaxKeySize), make([]byte, MaxValueSize))
+		w.Put(append(make([]byte, MaxKeySize-1), 1), make([]byte, MaxValueSize))
 		return nil
 	})
 	if err == nil {
@@ -217,5 +217,5 @@ func TestPutRefusesWhatTheFileCannotHold(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	openStore(t, s.path)
+	mustOpenStore(t, s.path)
 }

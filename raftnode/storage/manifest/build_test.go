@@ -13,8 +13,8 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// newSlowReader returns b in odd pieces, as a network does.
-func newSlowReader(b []byte) io.Reader {
+// newShortReader returns b in odd pieces, as a network does.
+func newShortReader(b []byte) io.Reader {
 	return readerFunc(func(r *bytes.Reader) func(p []byte) (int, error) {
 		return func(p []byte) (int, error) { return r.Read(p[:min(len(p), 70_001)]) }
 	}(bytes.NewReader(b)))
@@ -24,20 +24,20 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-// zeros is a file of n zero bytes that costs nothing, for buffers that are zero already.
-func zeros(n int64) io.Reader {
+// newZeroReader is a file of n zero bytes that costs nothing, for buffers that are zero already.
+func newZeroReader(n int64) io.Reader {
 	return io.LimitReader(readerFunc(func(p []byte) (int, error) { return len(p), nil }), n)
 }
 
-var lengths = []int{
-	0, 1, InlineMax - 1, InlineMax, InlineMax + 1, chunk.Size - 1, chunk.Size, chunk.Size + 1,
-	5*chunk.Size + 17, MaxHashes * chunk.Size, MaxHashes*chunk.Size + 1,
+var testFileSizes = []int{
+	0, 1, MaxInlineSize - 1, MaxInlineSize, MaxInlineSize + 1, chunk.MaxSize - 1, chunk.MaxSize, chunk.MaxSize + 1,
+	5*chunk.MaxSize + 17, MaxHashes * chunk.MaxSize, MaxHashes*chunk.MaxSize + 1,
 }
 
-func TestWhatIsBuiltIsReadBack(t *testing.T) {
-	for _, n := range lengths {
-		m, want := newMemory(), random(n)
-		c := build(t, m, want)
+func TestBuild_RoundTrip(t *testing.T) {
+	for _, n := range testFileSizes {
+		m, want := newMemChunkStore(), randomBytes(n)
+		c := mustBuild(t, m, want)
 		if c.Size != int64(n) {
 			t.Errorf("%d bytes: size %d", n, c.Size)
 		}
@@ -46,24 +46,24 @@ func TestWhatIsBuiltIsReadBack(t *testing.T) {
 			t.Errorf("%d bytes: read %d, %v", n, len(got), err)
 		}
 		r.Close()
-		if n > 10*chunk.Size {
+		if n > 10*chunk.MaxSize {
 			continue
 		}
-		if again := build(t, newMemory(), want); !again.Equal(c) {
+		if again := mustBuild(t, newMemChunkStore(), want); !again.Equal(c) {
 			t.Errorf("%d bytes: built twice, and different", n)
 		}
 	}
 }
 
 // Four buffers, the head and a listing are all that is drawn.
-func TestBuildOf4GiBTakesLittleMemory(t *testing.T) {
+func TestBuild_UsesLittleMemoryFor4GiB(t *testing.T) {
 	const size = 4<<30 + 5
-	zero, calls := chunk.Sum(make([]byte, chunk.Size)), make(chan int, 1)
+	zero, calls := chunk.Sum(make([]byte, chunk.MaxSize)), make(chan int, 1)
 	calls <- 0
 	var list []byte
 	put := func(_ context.Context, b []byte) (chunk.Hash, error) {
 		calls <- 1 + <-calls
-		if len(b) == chunk.Size {
+		if len(b) == chunk.MaxSize {
 			return zero, nil
 		}
 		if len(b) != 5 {
@@ -73,7 +73,7 @@ func TestBuildOf4GiBTakesLittleMemory(t *testing.T) {
 	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	c, err := Build(t.Context(), zeros(size), put)
+	c, err := Build(t.Context(), newZeroReader(size), put)
 	runtime.ReadMemStats(&after)
 	if err != nil || c.Validate() != nil || c.Size != size || c.Depth != 1 {
 		t.Fatalf("%v, %v", c, err)
@@ -81,7 +81,7 @@ func TestBuildOf4GiBTakesLittleMemory(t *testing.T) {
 	if got, want := <-calls, 4096+1+1; got != want {
 		t.Errorf("%d chunks put, want %d", got, want)
 	}
-	hs, err := parseList(list, 4097)
+	hs, err := parseHashList(list, 4097)
 	if err != nil || hs[0] != zero || hs[4095] != zero || hs[4096] != chunk.Sum(make([]byte, 5)) {
 		t.Errorf("listing of %d hashes, %v", len(hs), err)
 	}
@@ -90,10 +90,10 @@ func TestBuildOf4GiBTakesLittleMemory(t *testing.T) {
 	}
 }
 
-func TestBuildHoldsFourChunksAtMost(t *testing.T) {
+func TestBuild_LimitsChunksInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, read := newMemory(), 0
-		m.block = make(chan struct{})
+		m, read := newMemChunkStore(), 0
+		m.putGate = make(chan struct{})
 		r := readerFunc(func(p []byte) (int, error) { read += len(p); return len(p), nil })
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
@@ -102,74 +102,74 @@ func TestBuildHoldsFourChunksAtMost(t *testing.T) {
 			ended <- err
 		}()
 		synctest.Wait()
-		if m.running != InFlight || read > (InFlight)*chunk.Size+InlineMax+1 {
-			t.Errorf("%d puts run, %d bytes read", m.running, read)
+		if m.activePuts != MaxChunksInFlight || read > (MaxChunksInFlight)*chunk.MaxSize+MaxInlineSize+1 {
+			t.Errorf("%d puts run, %d bytes read", m.activePuts, read)
 		}
 		cancel()
 		if err := <-ended; !errors.Is(err, context.Canceled) {
 			t.Errorf("cancelled: %v", err)
 		}
-		if m.running != 0 {
-			t.Errorf("%d puts outlive Build", m.running)
+		if m.activePuts != 0 {
+			t.Errorf("%d puts outlive Build", m.activePuts)
 		}
 	})
 }
 
-func TestBuildEndsWithTheFirstError(t *testing.T) {
-	bad := errors.New("bad")
+func TestBuild_StopsAtFirstError(t *testing.T) {
+	errInjected := errors.New("bad")
 	for name, r := range map[string]io.Reader{
-		"at once":         iotest.ErrReader(bad),
-		"in the head":     io.MultiReader(zeros(10), iotest.ErrReader(bad)),
-		"in a chunk":      io.MultiReader(zeros(5*chunk.Size+5), iotest.ErrReader(bad)),
-		"after the chunk": io.MultiReader(zeros(5*chunk.Size), iotest.ErrReader(bad)),
+		"at once":         iotest.ErrReader(errInjected),
+		"in the head":     io.MultiReader(newZeroReader(10), iotest.ErrReader(errInjected)),
+		"in a chunk":      io.MultiReader(newZeroReader(5*chunk.MaxSize+5), iotest.ErrReader(errInjected)),
+		"after the chunk": io.MultiReader(newZeroReader(5*chunk.MaxSize), iotest.ErrReader(errInjected)),
 	} {
-		if c, err := Build(t.Context(), r, newMemory().put); !errors.Is(err, bad) {
+		if c, err := Build(t.Context(), r, newMemChunkStore().put); !errors.Is(err, errInjected) {
 			t.Errorf("reader fails %s: %v, %v", name, c, err)
 		}
 	}
-	m := newMemory()
-	m.failPut = bad
-	if c, err := Build(t.Context(), zeros(100*chunk.Size), m.put); !errors.Is(err, bad) {
+	m := newMemChunkStore()
+	m.putErr = errInjected
+	if c, err := Build(t.Context(), newZeroReader(100*chunk.MaxSize), m.put); !errors.Is(err, errInjected) {
 		t.Errorf("put fails: %v, %v", c, err)
 	}
-	if m.running != 0 {
-		t.Errorf("%d puts outlive Build", m.running)
+	if m.activePuts != 0 {
+		t.Errorf("%d puts outlive Build", m.activePuts)
 	}
 }
 
-func TestPutOfAListingMayFail(t *testing.T) {
-	bad := errors.New("bad")
+func TestBuild_ReturnsErrorFromStoringHashList(t *testing.T) {
+	errInjected := errors.New("bad")
 	put := func(_ context.Context, b []byte) (chunk.Hash, error) {
-		if len(b) < chunk.Size {
-			return chunk.Hash{}, bad
+		if len(b) < chunk.MaxSize {
+			return chunk.Hash{}, errInjected
 		}
 		return chunk.Hash{}, nil
 	}
-	if c, err := Build(t.Context(), zeros((MaxHashes+1)*chunk.Size), put); !errors.Is(err, bad) {
+	if c, err := Build(t.Context(), newZeroReader((MaxHashes+1)*chunk.MaxSize), put); !errors.Is(err, errInjected) {
 		t.Errorf("%v, %v", c, err)
 	}
 }
 
-func TestManyListings(t *testing.T) {
+func TestBuild_MultipleHashLists(t *testing.T) {
 	for _, tt := range []struct {
 		chunks, lists int64
-	}{{int64(ListHashes), 1}, {int64(ListHashes) + 1, 2}, {2*int64(ListHashes) + 3, 3}} {
+	}{{int64(HashesPerList), 1}, {int64(HashesPerList) + 1, 2}, {2*int64(HashesPerList) + 3, 3}} {
 		var lists [][]chunk.Hash
 		put := func(_ context.Context, b []byte) (chunk.Hash, error) {
 			if b[0] == 0 {
 				return chunk.Hash{1}, nil // a data chunk, unhashed to save time
 			}
-			hs, err := parseList(b, int64(len(b)/len(chunk.Hash{})))
+			hs, err := parseHashList(b, int64(len(b)/len(chunk.Hash{})))
 			lists = append(lists, hs)
 			return chunk.Hash{2, byte(len(lists))}, err
 		}
-		c, err := Build(t.Context(), zeros(tt.chunks*chunk.Size), put)
+		c, err := Build(t.Context(), newZeroReader(tt.chunks*chunk.MaxSize), put)
 		if err != nil || c.Validate() != nil || int64(len(c.Chunks)) != tt.lists {
 			t.Fatalf("%d chunks: %v, %v", tt.chunks, c, err)
 		}
 		for k, hs := range lists {
-			if int64(len(hs)) != c.listed(k) || c.Chunks[k] != (chunk.Hash{2, byte(k + 1)}) || hs[len(hs)-1] != (chunk.Hash{1}) {
-				t.Errorf("%d chunks: listing %d is %v of %d, want %d", tt.chunks, k, c.Chunks[k], len(hs), c.listed(k))
+			if int64(len(hs)) != c.hashListLen(k) || c.Chunks[k] != (chunk.Hash{2, byte(k + 1)}) || hs[len(hs)-1] != (chunk.Hash{1}) {
+				t.Errorf("%d chunks: listing %d is %v of %d, want %d", tt.chunks, k, c.Chunks[k], len(hs), c.hashListLen(k))
 			}
 		}
 	}

@@ -15,31 +15,31 @@ import (
 // one Read, or follows the one before, the next is fetched. It holds up to two chunks and one listing in memory.
 // ReadAt is safe for concurrent use, beside Read too; Read and Seek belong to one caller at a time.
 type Reader struct {
-	c        Content
-	err      error // the Content is not valid
-	fetch    func(chunk.Hash) ([]byte, error)
-	cancel   context.CancelFunc
-	giveBack func([]byte)
+	content       Content
+	validationErr error // the Content is not valid
+	getChunk      func(chunk.Hash) ([]byte, error)
+	cancel        context.CancelFunc
+	releaseBuffer func([]byte)
 
-	off int64 // of the next Read
+	offset int64 // of the next Read
 
-	mu     sync.Mutex // guards what follows
-	closed bool
-	loads  []*load // at most two
-	wg     sync.WaitGroup
+	mu            sync.Mutex // guards what follows
+	closed        bool
+	cachedFetches []*chunkFetch // at most two
+	fetchGroup    sync.WaitGroup
 
-	listMu sync.Mutex // guards what follows; held while a listing is fetched
-	listed int        // which listing hashes are
-	hashes []chunk.Hash
+	listMu          sync.Mutex // guards what follows; held while a listing is fetched
+	cachedListIndex int        // which listing hashes are
+	cachedList      []chunk.Hash
 }
 
-// load is a data chunk on its way, or here once done is closed.
-type load struct {
-	index int64
-	done  chan struct{}
-	b     []byte
-	err   error
-	users int // its fetching, the reads that look at b, and its place in loads; guarded by Reader.mu
+// chunkFetch is a data chunk on its way, or here once done is closed.
+type chunkFetch struct {
+	chunkIndex int64
+	done       chan struct{}
+	data       []byte
+	err        error
+	refCount   int // its fetching, the reads that look at b, and its place in loads; guarded by Reader.mu
 }
 
 var (
@@ -50,42 +50,42 @@ var (
 // Open returns a Reader of c. get returns the verified bytes of a chunk, and is
 // called by up to two goroutines at once until Close has returned; the Reader does not change
 // what it gets. A chunk that get could not return is asked for again by the next Read. Ending ctx fails
-// reads that wait. Reading an invalid Content fails with ErrInvalid.
+// reads that wait. Reading an invalid Content fails with ErrInvalidContent.
 func Open(ctx context.Context, c Content, get func(context.Context, chunk.Hash) ([]byte, error)) *Reader {
-	return Borrow(ctx, c, get, func([]byte) {})
+	return OpenWithRelease(ctx, c, get, func([]byte) {})
 }
 
-// Borrow is Open for a get whose buffers can serve again: giveBack gets each data chunk, once, when no read looks at it any more.
-func Borrow(ctx context.Context, c Content, get func(context.Context, chunk.Hash) ([]byte, error), giveBack func([]byte)) *Reader {
+// OpenWithRelease is Open for a get whose buffers can serve again: releaseBuffer gets each data chunk, once, when no read looks at it any more.
+func OpenWithRelease(ctx context.Context, c Content, get func(context.Context, chunk.Hash) ([]byte, error), release func([]byte)) *Reader {
 	ctx, cancel := context.WithCancel(ctx)
 	return &Reader{
-		c:        c,
-		err:      c.Validate(),
-		fetch:    func(h chunk.Hash) ([]byte, error) { return get(ctx, h) },
-		cancel:   cancel,
-		giveBack: giveBack,
-		listed:   -1,
+		content:         c,
+		validationErr:   c.Validate(),
+		getChunk:        func(h chunk.Hash) ([]byte, error) { return get(ctx, h) },
+		cancel:          cancel,
+		releaseBuffer:   release,
+		cachedListIndex: -1,
 	}
 }
 
 // Size returns the length of the file in bytes.
-func (r *Reader) Size() int64 { return r.c.Size }
+func (r *Reader) Size() int64 { return r.content.Size }
 
 // Close ends reads that wait and frees what is held. It returns nil always.
 func (r *Reader) Close() error {
 	r.cancel()
 	r.mu.Lock()
 	r.closed = true
-	r.keep(nil)
+	r.setCachedFetches(nil)
 	r.mu.Unlock()
-	r.wg.Wait()
+	r.fetchGroup.Wait()
 	return nil
 }
 
 // Read reads at the offset and moves it on, as io.Reader.
 func (r *Reader) Read(p []byte) (int, error) {
-	n, err := r.readOnce(p, r.off, true)
-	r.off += int64(n)
+	n, err := r.readPartial(p, r.offset, true)
+	r.offset += int64(n)
 	return n, err
 }
 
@@ -94,16 +94,16 @@ func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 	switch whence {
 	case io.SeekStart:
 	case io.SeekCurrent:
-		offset += r.off
+		offset += r.offset
 	case io.SeekEnd:
-		offset += r.c.Size
+		offset += r.content.Size
 	default:
 		return 0, fmt.Errorf("seek: whence %d: %w", whence, fs.ErrInvalid)
 	}
 	if offset < 0 {
 		return 0, fmt.Errorf("seek to %d: %w", offset, fs.ErrInvalid)
 	}
-	r.off = offset
+	r.offset = offset
 	return offset, nil
 }
 
@@ -114,158 +114,158 @@ func (r *Reader) ReadAt(p []byte, off int64) (n int, err error) {
 	}
 	for n < len(p) && err == nil {
 		var m int
-		m, err = r.readOnce(p[n:], off+int64(n), false)
+		m, err = r.readPartial(p[n:], off+int64(n), false)
 		n += m
 	}
 	return n, err
 }
 
-// readOnce reads from at most one chunk; ahead says to fetch the next one too.
-func (r *Reader) readOnce(p []byte, off int64, ahead bool) (int, error) {
+// readPartial reads from at most one chunk; ahead says to fetch the next one too.
+func (r *Reader) readPartial(p []byte, off int64, prefetch bool) (int, error) {
 	switch {
-	case r.err != nil:
-		return 0, r.err
-	case off >= r.c.Size:
+	case r.validationErr != nil:
+		return 0, r.validationErr
+	case off >= r.content.Size:
 		return 0, io.EOF
 	case len(p) == 0:
 		return 0, nil
-	case len(r.c.Chunks) == 0:
-		return copy(p, r.c.Inline[off:]), nil
+	case len(r.content.Chunks) == 0:
+		return copy(p, r.content.Inline[off:]), nil
 	}
-	n, err := r.copyChunk(p, off, ahead)
+	n, err := r.copyFromChunk(p, off, prefetch)
 	if err != nil {
 		return 0, fmt.Errorf("read at %d: %w", off, err)
 	}
 	return n, nil
 }
 
-// copyChunk copies from the data chunk in which off lies.
-func (r *Reader) copyChunk(p []byte, off int64, ahead bool) (int, error) {
-	l, err := r.start(off/chunk.Size, ahead)
+// copyFromChunk copies from the data chunk in which off lies.
+func (r *Reader) copyFromChunk(p []byte, off int64, prefetch bool) (int, error) {
+	f, err := r.acquireChunk(off/chunk.MaxSize, prefetch)
 	if err != nil {
 		return 0, err
 	}
-	defer r.leave(l)
-	if <-l.done; l.err != nil {
-		return 0, l.err
+	defer r.unref(f)
+	if <-f.done; f.err != nil {
+		return 0, f.err
 	}
-	return copy(p, l.b[off%chunk.Size:]), nil
+	return copy(p, f.data[off%chunk.MaxSize:]), nil
 }
 
-// start finds or begins the load of the i-th chunk, and of the next when ahead, and forgets others.
+// acquireChunk finds or begins the load of the i-th chunk, and of the next when ahead, and forgets others.
 // The caller leaves it.
-func (r *Reader) start(i int64, ahead bool) (*load, error) {
+func (r *Reader) acquireChunk(i int64, prefetch bool) (*chunkFetch, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
 		return nil, fs.ErrClosed
 	}
-	ahead = ahead && slices.ContainsFunc(r.loads, func(l *load) bool { return l.index == i || l.index == i-1 })
-	l := r.find(i)
-	keep := []*load{l}
-	if i+1 < dataChunks(r.c.Size) {
-		if next := r.lookup(i + 1); next != nil {
+	prefetch = prefetch && slices.ContainsFunc(r.cachedFetches, func(f *chunkFetch) bool { return f.chunkIndex == i || f.chunkIndex == i-1 })
+	f := r.findOrStartFetch(i)
+	keep := []*chunkFetch{f}
+	if i+1 < dataChunkCount(r.content.Size) {
+		if next := r.findFetch(i + 1); next != nil {
 			keep = append(keep, next)
-		} else if ahead {
-			keep = append(keep, r.find(i+1))
+		} else if prefetch {
+			keep = append(keep, r.findOrStartFetch(i+1))
 		}
 	}
-	l.users++
-	r.keep(keep)
-	return l, nil
+	f.refCount++
+	r.setCachedFetches(keep)
+	return f, nil
 }
 
-// keep has the Reader hold these loads, and no others. Callers hold mu.
-func (r *Reader) keep(loads []*load) {
-	for _, l := range loads {
-		l.users++
+// setCachedFetches has the Reader hold these loads, and no others. Callers hold mu.
+func (r *Reader) setCachedFetches(fetches []*chunkFetch) {
+	for _, f := range fetches {
+		f.refCount++
 	}
-	for _, l := range r.loads {
-		r.release(l)
+	for _, f := range r.cachedFetches {
+		r.unrefLocked(f)
 	}
-	r.loads = loads
+	r.cachedFetches = fetches
 }
 
-// leave ends one use of a load.
-func (r *Reader) leave(l *load) {
+// unref ends one use of a load.
+func (r *Reader) unref(f *chunkFetch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.release(l)
+	r.unrefLocked(f)
 }
 
-// release is leave for who holds mu.
-func (r *Reader) release(l *load) {
-	if l.users--; l.users == 0 && l.b != nil {
-		r.giveBack(l.b)
+// unrefLocked is leave for who holds mu.
+func (r *Reader) unrefLocked(f *chunkFetch) {
+	if f.refCount--; f.refCount == 0 && f.data != nil {
+		r.releaseBuffer(f.data)
 	}
 }
 
-// find returns the load of the i-th chunk and begins it when there is none.
-func (r *Reader) find(i int64) *load {
-	if l := r.lookup(i); l != nil {
-		return l
+// findOrStartFetch returns the load of the i-th chunk and begins it when there is none.
+func (r *Reader) findOrStartFetch(i int64) *chunkFetch {
+	if f := r.findFetch(i); f != nil {
+		return f
 	}
-	l := &load{index: i, done: make(chan struct{}), users: 1}
-	r.wg.Go(func() {
-		defer close(l.done)
-		defer r.leave(l)
-		l.b, l.err = r.load(i)
+	f := &chunkFetch{chunkIndex: i, done: make(chan struct{}), refCount: 1}
+	r.fetchGroup.Go(func() {
+		defer close(f.done)
+		defer r.unref(f)
+		f.data, f.err = r.loadChunk(i)
 	})
-	return l
+	return f
 }
 
-// lookup returns the load of the i-th chunk, nil when there is none or it failed.
-func (r *Reader) lookup(i int64) *load {
-	for _, l := range r.loads {
-		if l.index == i && !l.failed() {
-			return l
+// findFetch returns the load of the i-th chunk, nil when there is none or it failed.
+func (r *Reader) findFetch(i int64) *chunkFetch {
+	for _, f := range r.cachedFetches {
+		if f.chunkIndex == i && !f.hasFailed() {
+			return f
 		}
 	}
 	return nil
 }
 
-func (l *load) failed() bool {
+func (f *chunkFetch) hasFailed() bool {
 	select {
-	case <-l.done:
-		return l.err != nil
+	case <-f.done:
+		return f.err != nil
 	default:
 		return false
 	}
 }
 
-func (r *Reader) load(i int64) ([]byte, error) {
-	h, err := r.hash(i)
+func (r *Reader) loadChunk(i int64) ([]byte, error) {
+	h, err := r.dataChunkHash(i)
 	if err != nil {
 		return nil, err
 	}
-	b, err := r.fetch(h)
+	data, err := r.getChunk(h)
 	if err != nil {
 		return nil, err
 	}
-	if want := min(chunk.Size, r.c.Size-i*chunk.Size); int64(len(b)) != want {
-		return nil, fmt.Errorf("%w: chunk %d has %d bytes, want %d", ErrInvalid, i, len(b), want)
+	if want := min(chunk.MaxSize, r.content.Size-i*chunk.MaxSize); int64(len(data)) != want {
+		return nil, fmt.Errorf("%w: chunk %d has %d bytes, want %d", ErrInvalidContent, i, len(data), want)
 	}
-	return b, nil
+	return data, nil
 }
 
-// hash returns the name of the i-th data chunk.
-func (r *Reader) hash(i int64) (chunk.Hash, error) {
-	if r.c.Depth == 0 {
-		return r.c.Chunks[i], nil
+// dataChunkHash returns the name of the i-th data chunk.
+func (r *Reader) dataChunkHash(i int64) (chunk.Hash, error) {
+	if r.content.Depth == 0 {
+		return r.content.Chunks[i], nil
 	}
 	r.listMu.Lock()
 	defer r.listMu.Unlock()
-	k := int(i / int64(ListHashes))
-	if r.listed != k {
-		b, err := r.fetch(r.c.Chunks[k])
+	k := int(i / int64(HashesPerList))
+	if r.cachedListIndex != k {
+		b, err := r.getChunk(r.content.Chunks[k])
 		if err != nil {
 			return chunk.Hash{}, err
 		}
-		hs, err := parseList(b, r.c.listed(k))
+		hs, err := parseHashList(b, r.content.hashListLen(k))
 		if err != nil {
 			return chunk.Hash{}, err
 		}
-		r.listed, r.hashes = k, hs
+		r.cachedListIndex, r.cachedList = k, hs
 	}
-	return r.hashes[i%int64(ListHashes)], nil
+	return r.cachedList[i%int64(HashesPerList)], nil
 }

@@ -16,13 +16,13 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-func TestReaderKeepsTheRulesOfIO(t *testing.T) {
-	for _, n := range []int{0, 5, InlineMax + 1, 2*chunk.Size + 9} {
-		if !testtier.Long && n > chunk.Size {
+func TestReader_ConformsToIOInterfaces(t *testing.T) {
+	for _, n := range []int{0, 5, MaxInlineSize + 1, 2*chunk.MaxSize + 9} {
+		if !testtier.Long && n > chunk.MaxSize {
 			continue
 		}
-		m, want := newMemory(), random(n)
-		r := Open(t.Context(), build(t, m, want), m.get)
+		m, want := newMemChunkStore(), randomBytes(n)
+		r := Open(t.Context(), mustBuild(t, m, want), m.get)
 		if err := iotest.TestReader(r, want); err != nil { // Read, Seek and ReadAt
 			t.Errorf("%d bytes: %v", n, err)
 		}
@@ -33,16 +33,16 @@ func TestReaderKeepsTheRulesOfIO(t *testing.T) {
 	}
 }
 
-func TestReadAtIsConcurrent(t *testing.T) {
-	m, want := newMemory(), random((MaxHashes+3)*chunk.Size+77)
-	r := Open(t.Context(), build(t, m, want), m.get)
+func TestReader_ConcurrentReadAt(t *testing.T) {
+	m, want := newMemChunkStore(), randomBytes((MaxHashes+3)*chunk.MaxSize+77)
+	r := Open(t.Context(), mustBuild(t, m, want), m.get)
 	defer r.Close()
 	var wg sync.WaitGroup
 	for seed := range uint64(4) {
 		wg.Go(func() {
 			rng := rand.New(rand.NewPCG(seed, 0))
 			for range 30 {
-				off, p := rng.IntN(len(want)), make([]byte, rng.IntN(3*chunk.Size))
+				off, p := rng.IntN(len(want)), make([]byte, rng.IntN(3*chunk.MaxSize))
 				n, err := r.ReadAt(p, int64(off))
 				if end := min(off+len(p), len(want)); n != end-off || !bytes.Equal(p[:n], want[off:end]) {
 					t.Errorf("read %d of %d at %d: %v", n, len(p), off, err)
@@ -54,50 +54,50 @@ func TestReadAtIsConcurrent(t *testing.T) {
 }
 
 // Reading on fetches every chunk once and one ahead; a look at one place fetches one chunk.
-func TestOneChunkAhead(t *testing.T) {
+func TestReader_PrefetchesOneChunk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, want := newMemory(), random(4*chunk.Size)
-		c := build(t, m, want)
+		m, want := newMemChunkStore(), randomBytes(4*chunk.MaxSize)
+		c := mustBuild(t, m, want)
 		r := Open(t.Context(), c, m.get)
 		defer r.Close()
 		p := make([]byte, 100)
-		step := func(what string, gets int) {
+		readAndCheck := func(what string, wantGets int) {
 			t.Helper()
 			if _, err := r.Read(p); err != nil {
 				t.Fatal(err)
 			}
 			synctest.Wait()
-			if len(m.gets) != gets {
-				t.Errorf("%s: %d chunks fetched, want %d", what, len(m.gets), gets)
+			if len(m.requestedHashes) != wantGets {
+				t.Errorf("%s: %d chunks fetched, want %d", what, len(m.requestedHashes), wantGets)
 			}
 		}
-		step("a look", 1)
-		step("reading on", 2)
-		r.Seek(chunk.Size, io.SeekStart)
-		step("second chunk", 3)
-		r.Seek(3*chunk.Size, io.SeekStart)
-		step("jump", 4)
+		readAndCheck("a look", 1)
+		readAndCheck("reading on", 2)
+		r.Seek(chunk.MaxSize, io.SeekStart)
+		readAndCheck("second chunk", 3)
+		r.Seek(3*chunk.MaxSize, io.SeekStart)
+		readAndCheck("jump", 4)
 		r.Seek(0, io.SeekStart)
-		step("jump back", 5)
-		if len(r.loads) > 2 {
-			t.Errorf("%d chunks held", len(r.loads))
+		readAndCheck("jump back", 5)
+		if len(r.cachedFetches) > 2 {
+			t.Errorf("%d chunks held", len(r.cachedFetches))
 		}
 	})
 }
 
-func TestAFailedFetchIsTriedAgain(t *testing.T) {
-	bad := errors.New("dark house")
-	m, want := newMemory(), random((MaxHashes+1)*chunk.Size)
-	c := build(t, m, want)
-	data := chunk.Sum(want[:chunk.Size])
+func TestReader_RetriesFailedFetch(t *testing.T) {
+	errInjected := errors.New("dark house")
+	m, want := newMemChunkStore(), randomBytes((MaxHashes+1)*chunk.MaxSize)
+	c := mustBuild(t, m, want)
+	data := chunk.Sum(want[:chunk.MaxSize])
 	for name, h := range map[string]chunk.Hash{"data": data, "listing": c.Chunks[0]} {
 		r := Open(t.Context(), c, m.get)
-		m.failGet[h] = bad
+		m.getErrs[h] = errInjected
 		p := make([]byte, 10)
-		if n, err := r.Read(p); n != 0 || !errors.Is(err, bad) {
+		if n, err := r.Read(p); n != 0 || !errors.Is(err, errInjected) {
 			t.Errorf("%s: %d, %v", name, n, err)
 		}
-		delete(m.failGet, h)
+		delete(m.getErrs, h)
 		if n, err := r.Read(p); err != nil || !bytes.Equal(p[:n], want[:n]) {
 			t.Errorf("%s, second time: %d, %v", name, n, err)
 		}
@@ -105,10 +105,10 @@ func TestAFailedFetchIsTriedAgain(t *testing.T) {
 	}
 }
 
-func TestReadingEndsWithTheContextAndClose(t *testing.T) {
+func TestReader_CancelAndCloseInterruptReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wait := func(ctx context.Context, _ chunk.Hash) ([]byte, error) { <-ctx.Done(); return nil, ctx.Err() }
-		c := Content{Size: chunk.Size, Chunks: hashes(1)}
+		c := Content{Size: chunk.MaxSize, Chunks: zeroHashes(1)}
 		ctx, cancel := context.WithCancel(t.Context())
 		byContext, byClose := Open(ctx, c, wait), Open(t.Context(), c, wait)
 		ended := make(chan error)
@@ -131,23 +131,23 @@ func TestReadingEndsWithTheContextAndClose(t *testing.T) {
 	})
 }
 
-func TestReaderRefusesLies(t *testing.T) {
-	m := newMemory()
+func TestReader_RejectsInconsistentContent(t *testing.T) {
+	m := newMemChunkStore()
 	short, _ := m.put(t.Context(), make([]byte, 5))
 	for name, c := range map[string]Content{
 		"not valid":     {Size: 5},
-		"chunk short":   {Size: chunk.Size, Chunks: []chunk.Hash{short}},
-		"listing short": {Size: (MaxHashes + 1) * chunk.Size, Depth: 1, Chunks: []chunk.Hash{short}},
+		"chunk short":   {Size: chunk.MaxSize, Chunks: []chunk.Hash{short}},
+		"listing short": {Size: (MaxHashes + 1) * chunk.MaxSize, Depth: 1, Chunks: []chunk.Hash{short}},
 	} {
 		r := Open(t.Context(), c, m.get)
-		if _, err := r.Read(make([]byte, 1)); !errors.Is(err, ErrInvalid) {
+		if _, err := r.Read(make([]byte, 1)); !errors.Is(err, ErrInvalidContent) {
 			t.Errorf("%s: %v", name, err)
 		}
 		r.Close()
 	}
 }
 
-func TestSeekRefuses(t *testing.T) {
+func TestReader_RejectsInvalidOffsetAndWhence(t *testing.T) {
 	r := Open(t.Context(), Content{}, nil)
 	defer r.Close()
 	if _, err := r.Seek(-1, io.SeekStart); !errors.Is(err, fs.ErrInvalid) {

@@ -9,31 +9,31 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// memory is a chunk store in memory that counts.
-type memory struct {
-	mu      sync.Mutex
-	chunks  map[chunk.Hash][]byte
-	gets    []chunk.Hash
-	running int // puts at this moment
-	most    int // puts at one moment
-	failPut error
-	failGet map[chunk.Hash]error
-	block   chan struct{} // puts wait for it when set
+// memChunkStore is a chunk store in memory that counts.
+type memChunkStore struct {
+	mu              sync.Mutex
+	chunks          map[chunk.Hash][]byte
+	requestedHashes []chunk.Hash
+	activePuts      int // puts at this moment
+	peakActivePuts  int // puts at one moment
+	putErr          error
+	getErrs         map[chunk.Hash]error
+	putGate         chan struct{} // puts wait for it when set
 }
 
-func newMemory() *memory {
-	return &memory{chunks: map[chunk.Hash][]byte{}, failGet: map[chunk.Hash]error{}}
+func newMemChunkStore() *memChunkStore {
+	return &memChunkStore{chunks: map[chunk.Hash][]byte{}, getErrs: map[chunk.Hash]error{}}
 }
 
-func (m *memory) put(ctx context.Context, b []byte) (chunk.Hash, error) {
+func (m *memChunkStore) put(ctx context.Context, b []byte) (chunk.Hash, error) {
 	m.mu.Lock()
-	m.running++
-	m.most = max(m.most, m.running)
-	err := m.failPut
+	m.activePuts++
+	m.peakActivePuts = max(m.peakActivePuts, m.activePuts)
+	err := m.putErr
 	m.mu.Unlock()
-	if m.block != nil {
+	if m.putGate != nil {
 		select {
-		case <-m.block:
+		case <-m.putGate:
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
@@ -41,16 +41,16 @@ func (m *memory) put(ctx context.Context, b []byte) (chunk.Hash, error) {
 	h := chunk.Sum(b)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.running--
+	m.activePuts--
 	m.chunks[h] = append([]byte(nil), b...)
 	return h, err
 }
 
-func (m *memory) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
+func (m *memChunkStore) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.gets = append(m.gets, h)
-	if err := m.failGet[h]; err != nil {
+	m.requestedHashes = append(m.requestedHashes, h)
+	if err := m.getErrs[h]; err != nil {
 		return nil, err
 	}
 	b, ok := m.chunks[h]
@@ -60,22 +60,22 @@ func (m *memory) get(ctx context.Context, h chunk.Hash) ([]byte, error) {
 	return b, ctx.Err()
 }
 
-// random returns n bytes drawn from a seed; no two chunks of them are alike.
-func random(n int) []byte {
+// randomBytes returns n bytes drawn from a seed; no two chunks of them are alike.
+func randomBytes(n int) []byte {
 	b := make([]byte, n)
-	rand.NewChaCha8([32]byte{byte(n)}).Read(b[:min(n, chunk.Size)])
-	for at := 0; at < n; at += chunk.Size {
+	rand.NewChaCha8([32]byte{byte(n)}).Read(b[:min(n, chunk.MaxSize)])
+	for at := 0; at < n; at += chunk.MaxSize {
 		if at > 0 {
-			copy(b[at:], b[:chunk.Size])
+			copy(b[at:], b[:chunk.MaxSize])
 		}
-		b[at] = byte(at / chunk.Size)
+		b[at] = byte(at / chunk.MaxSize)
 	}
 	return b
 }
 
-func build(t *testing.T, m *memory, b []byte) Content {
+func mustBuild(t *testing.T, m *memChunkStore, b []byte) Content {
 	t.Helper()
-	c, err := Build(t.Context(), newSlowReader(b), m.put)
+	c, err := Build(t.Context(), newShortReader(b), m.put)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,29 +9,29 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// counted counts what reaches the operating system.
-type counted struct {
+// countingFS counts what reaches the operating system.
+type countingFS struct {
 	vfs.OS
-	bytes, syncs atomic.Int64
+	bytesWritten, syncCount atomic.Int64
 }
 
-type countedFile struct {
+type countingFile struct {
 	vfs.File
-	c *counted
+	counters *countingFS
 }
 
-func (c *counted) OpenFile(name string, flag int) (vfs.File, error) {
+func (c *countingFS) OpenFile(name string, flag int) (vfs.File, error) {
 	f, err := c.OS.OpenFile(name, flag)
-	return countedFile{f, c}, err
+	return countingFile{f, c}, err
 }
 
-func (f countedFile) WriteAt(b []byte, off int64) (int, error) {
-	f.c.bytes.Add(int64(len(b)))
+func (f countingFile) WriteAt(b []byte, off int64) (int, error) {
+	f.counters.bytesWritten.Add(int64(len(b)))
 	return f.File.WriteAt(b, off)
 }
 
-func (f countedFile) Sync() error {
-	f.c.syncs.Add(1)
+func (f countingFile) Sync() error {
+	f.counters.syncCount.Add(1)
 	return f.File.Sync()
 }
 
@@ -39,32 +39,32 @@ func (f countedFile) Sync() error {
 // 4.4 KB of device writes for one entry of 256 bytes, 0.32 KB in groups of 64.
 func BenchmarkCommit(b *testing.B) {
 	for _, c := range []struct {
-		group, shards int
-		floor         float64
+		entriesPerCommit, shards int
+		baselineBytes            float64
 	}{{1, 1, 4400}, {64, 1, 320}, {16, 16, 8200.0 / 16}} {
-		b.Run(fmt.Sprintf("group=%d/shards=%d", c.group, c.shards), func(b *testing.B) {
-			fs := &counted{}
-			l := open(b, Config{FS: fs, Dir: b.TempDir()})
-			stop := run(b, l)
-			ids := make([]uint64, c.shards)
-			bytes, syncs := fs.bytes.Load(), fs.syncs.Load()
+		b.Run(fmt.Sprintf("group=%d/shards=%d", c.entriesPerCommit, c.shards), func(b *testing.B) {
+			fs := &countingFS{}
+			l := mustOpen(b, Config{FS: fs, Dir: b.TempDir()})
+			stop := startLog(b, l)
+			lastIndexes := make([]uint64, c.shards)
+			bytes, syncs := fs.bytesWritten.Load(), fs.syncCount.Load()
 			b.ResetTimer()
 			for range b.N {
 				ws := make([]Write, c.shards)
 				for s := range ws {
-					n := uint64(c.group / c.shards)
-					ws[s] = Write{Shard: ident.ShardID(s + 1), Entries: entries(ids[s]+1, n, 1, 256), HardState: hard(1, 1, ids[s])}
-					if ids[s] += n; ids[s]%512 == 0 {
-						must(b, l.Compact(ws[s].Shard, ids[s]-256))
+					n := uint64(c.entriesPerCommit / c.shards)
+					ws[s] = Write{Shard: ident.ShardID(s + 1), Entries: makeEntries(lastIndexes[s]+1, n, 1, 256), HardState: makeHardState(1, 1, lastIndexes[s])}
+					if lastIndexes[s] += n; lastIndexes[s]%512 == 0 {
+						must(b, l.Compact(ws[s].Shard, lastIndexes[s]-256))
 					}
 				}
-				must(b, submit(l, ws...))
+				must(b, submitAndWait(l, ws...))
 			}
 			b.StopTimer()
 			n := float64(b.N)
-			b.ReportMetric(float64(fs.syncs.Load()-syncs)/n, "flushes/commit")
-			b.ReportMetric(float64(fs.bytes.Load()-bytes)/n/float64(c.group), "B/entry")
-			b.ReportMetric(c.floor, "floorB/entry")
+			b.ReportMetric(float64(fs.syncCount.Load()-syncs)/n, "flushes/commit")
+			b.ReportMetric(float64(fs.bytesWritten.Load()-bytes)/n/float64(c.entriesPerCommit), "B/entry")
+			b.ReportMetric(c.baselineBytes, "floorB/entry")
 			stop()
 		})
 	}
@@ -72,11 +72,11 @@ func BenchmarkCommit(b *testing.B) {
 
 // BenchmarkEntries reads from files what is no longer in memory.
 func BenchmarkEntries(b *testing.B) {
-	l := open(b, Config{Dir: b.TempDir(), CacheBytes: 1})
-	stop := run(b, l)
+	l := mustOpen(b, Config{Dir: b.TempDir(), CacheBytes: 1})
+	stop := startLog(b, l)
 	defer stop()
-	must(b, submit(l, Write{Shard: 1, Entries: entries(1, 2000, 1, 256)}))
-	s := l.Shard(1)
+	must(b, submitAndWait(l, Write{Shard: 1, Entries: makeEntries(1, 2000, 1, 256)}))
+	s := l.ShardStorage(1)
 	for i := range b.N {
 		lo := 1 + uint64(i)%1900
 		if _, err := s.Entries(lo, lo+100, 1<<20); err != nil {
@@ -89,12 +89,12 @@ func BenchmarkEntries(b *testing.B) {
 // BenchmarkOpen recovers a log with 10,000 live entries.
 func BenchmarkOpen(b *testing.B) {
 	cfg := Config{Dir: b.TempDir()}
-	l := open(b, cfg)
-	stop := run(b, l)
-	must(b, submit(l, Write{Shard: 1, Entries: entries(1, 10000, 1, 256)}))
+	l := mustOpen(b, cfg)
+	stop := startLog(b, l)
+	must(b, submitAndWait(l, Write{Shard: 1, Entries: makeEntries(1, 10000, 1, 256)}))
 	stop()
 	for range b.N {
-		l := open(b, cfg)
+		l := mustOpen(b, cfg)
 		must(b, l.Close())
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-const steps = 30
+const workloadSteps = 30
 
-// seeds returns n, or n times what REDHEN_TORTURE says.
-func seeds(n uint64) uint64 {
+// seedCount returns n, or n times what REDHEN_TORTURE says.
+func seedCount(n uint64) uint64 {
 	if !testtier.Long {
 		return 1
 	}
@@ -26,162 +26,162 @@ func seeds(n uint64) uint64 {
 	return n
 }
 
-// stride is from one operation at which a fault happens to the next.
-func stride() int {
+// faultStride is from one operation at which a fault happens to the next.
+func faultStride() int {
 	if !testtier.Long {
 		return 7
 	}
 	return 1
 }
 
-// life opens the log and works until something fails; nil after all steps.
+// runWorkload opens the log and works until something fails; nil after all steps.
 // It returns what the log must say afterwards, and the other thing it may say.
-func life(d *vfstest.Disk, seed uint64, want model, check bool) (*work, error) {
-	w := newWork(seed, nil, want)
-	w.next, w.big = want, seed%2 == 0
+func runWorkload(d *vfstest.Disk, seed uint64, want logModel, check bool) (*randomWorkload, error) {
+	w := newRandomWorkload(seed, nil, want)
+	w.pendingModel, w.useOversizedEntries = want, seed%2 == 0
 	l, err := Open(testConfig(d))
 	if err != nil {
 		return w, err
 	}
 	w.log = l
 	if check {
-		if err := want.same(l); err != nil {
+		if err := want.checkMatches(l); err != nil {
 			return w, err
 		}
 	}
-	for range steps {
-		if err := w.step(); err != nil {
+	for range workloadSteps {
+		if err := w.commitRandomBatch(); err != nil {
 			return w, err
 		}
 	}
 	return w, nil
 }
 
-// recovered opens the log after a crash and says which of the two it has kept.
-func recovered(t *testing.T, d *vfstest.Disk, w *work) model {
+// checkRecovery opens the log after a crash and says which of the two it has kept.
+func checkRecovery(t *testing.T, d *vfstest.Disk, w *randomWorkload) logModel {
 	t.Helper()
 	l, err := Open(testConfig(d))
 	if err != nil {
 		t.Fatalf("open after the crash: %v", err)
 	}
 	defer l.Close()
-	if one, two := w.want.same(l), w.next.same(l); one != nil && two != nil {
-		t.Fatalf("lost something: %v; and with the last batch: %v", one, two)
+	if withoutLast, withLast := w.ackedModel.checkMatches(l), w.pendingModel.checkMatches(l); withoutLast != nil && withLast != nil {
+		t.Fatalf("lost something: %v; and with the last batch: %v", withoutLast, withLast)
 	}
-	return adopt(t, l)
+	return modelFromLog(t, l)
 }
 
-func operations(t *testing.T, seed uint64) int {
+func countDiskOperations(t *testing.T, seed uint64) int {
 	d := vfstest.New(seed)
-	w, err := life(d, seed, model{}, true)
+	w, err := runWorkload(d, seed, logModel{}, true)
 	must(t, err)
 	must(t, w.log.Close())
-	return d.Operations()
+	return d.OperationCount()
 }
 
-// TestCrashAnywhere cuts the power at every operation of a life, then at an operation of the
+// TestLog_SurvivesPowerCutAtEveryOperation cuts the power at every operation of a life, then at an operation of the
 // recovery, then of the life after that, and looks each time for what was acknowledged.
-func TestCrashAnywhere(t *testing.T) {
-	for seed := range seeds(2) {
-		total := operations(t, seed)
-		for n := 1; n <= total; n += stride() {
+func TestLog_SurvivesPowerCutAtEveryOperation(t *testing.T) {
+	for seed := range seedCount(2) {
+		total := countDiskOperations(t, seed)
+		for n := 1; n <= total; n += faultStride() {
 			t.Run(fmt.Sprintf("%d/%d", seed, n), func(t *testing.T) {
 				d := vfstest.New(seed<<32 + uint64(n))
-				d.Garbage(n%2 == 0)
-				d.CutAt(n)
-				want := model{}
-				for again := 1; again <= 4; again++ {
-					w, err := life(d, seed+uint64(again-1), want, true)
+				d.SetGarbageOnPowerCut(n%2 == 0)
+				d.CutPowerAt(n)
+				want := logModel{}
+				for round := 1; round <= 4; round++ {
+					w, err := runWorkload(d, seed+uint64(round-1), want, true)
 					if err != nil && !errors.Is(err, vfstest.ErrPowerCut) {
 						t.Fatal(err)
 					}
 					d.Restart()
-					d.CutAt(1 + (n+again*again)%5) // during the recovery
+					d.CutPowerAt(1 + (n+round*round)%5) // during the recovery
 					if _, err := Open(testConfig(d)); err != nil && !errors.Is(err, vfstest.ErrPowerCut) {
 						t.Fatal(err)
 					}
 					d.Restart()
-					want = recovered(t, d, w)
-					d.CutAt(1 + (n*again)%total)
+					want = checkRecovery(t, d, w)
+					d.CutPowerAt(1 + (n*round)%total)
 				}
 			})
 		}
 	}
 }
 
-// TestFailAnywhere lets every operation fail once, goes on as a restarted program
+// TestLog_SurvivesIOErrorAtEveryOperation lets every operation fail once, goes on as a restarted program
 // does, which still reads what the kernel shows, and then cuts the power: nothing that was
 // acknowledged by either may be lost, and the disk must not be tried again after a failure.
-func TestFailAnywhere(t *testing.T) {
+func TestLog_SurvivesIOErrorAtEveryOperation(t *testing.T) {
 	for _, failure := range []error{syscall.ENOSPC, syscall.EIO} {
-		for seed := range seeds(1) {
-			total := operations(t, seed)
-			for n := 1; n <= total; n += stride() {
+		for seed := range seedCount(1) {
+			total := countDiskOperations(t, seed)
+			for n := 1; n <= total; n += faultStride() {
 				t.Run(fmt.Sprintf("%v/%d/%d", failure, seed, n), func(t *testing.T) {
 					d := vfstest.New(seed<<32 + uint64(n))
 					d.FailAt(n, failure)
-					w, err := life(d, seed, model{}, true)
+					w, err := runWorkload(d, seed, logModel{}, true)
 					if err != nil && !errors.Is(err, failure) {
 						t.Fatal(err)
 					}
-					if failure == syscall.ENOSPC && err != nil && !vfs.ErrFull(err) {
+					if failure == syscall.ENOSPC && err != nil && !vfs.IsDiskFull(err) {
 						t.Fatalf("not told that the disk is full: %v", err)
 					}
-					want := recovered(t, d, w)
+					want := checkRecovery(t, d, w)
 					if n%3 == 0 {
 						d.Restart() // at once: what recovery showed must stay
-						want = recovered(t, d, &work{want: want, next: want})
+						want = checkRecovery(t, d, &randomWorkload{ackedModel: want, pendingModel: want})
 					}
-					w, err = life(d, seed+9, want, true)
+					w, err = runWorkload(d, seed+9, want, true)
 					must(t, err)
 					d.Restart()
-					recovered(t, d, w)
+					checkRecovery(t, d, w)
 				})
 			}
 		}
 	}
 }
 
-// TestDiskFull fills the disk so that no file can grow, at sizes from nothing to plenty.
-func TestDiskFull(t *testing.T) {
+// TestLog_SurvivesFullDisk fills the disk so that no file can grow, at sizes from nothing to plenty.
+func TestLog_SurvivesFullDisk(t *testing.T) {
 	const seed = 2 // with batches that are larger than a segment
 	d := vfstest.New(seed)
-	w, err := life(d, seed, model{}, true)
+	w, err := runWorkload(d, seed, logModel{}, true)
 	must(t, err)
 	must(t, w.log.Close())
 	refused := 0
-	for room := int64(0); room <= d.Used()+8*page; room += page {
+	for capacity := int64(0); capacity <= d.UsedBytes()+8*pageSize; capacity += pageSize {
 		d := vfstest.New(seed)
-		d.SetCapacity(room + 1)
-		w, err := life(d, seed, model{}, true)
+		d.SetCapacity(capacity + 1)
+		w, err := runWorkload(d, seed, logModel{}, true)
 		if err != nil {
 			refused++
-			if !vfs.ErrFull(err) {
-				t.Fatalf("room %d: %v", room, err)
+			if !vfs.IsDiskFull(err) {
+				t.Fatalf("room %d: %v", capacity, err)
 			}
 		}
 		d.SetCapacity(0)
-		want := recovered(t, d, w)
-		w, err = life(d, seed, want, true)
+		want := checkRecovery(t, d, w)
+		w, err = runWorkload(d, seed, want, true)
 		must(t, err)
 		d.Restart()
-		recovered(t, d, w)
+		checkRecovery(t, d, w)
 	}
 	if refused == 0 {
 		t.Error("the disk was never full")
 	}
 }
 
-// TestFullDiskStillOpens guards that a box on a full disk can restart for ever:
+// TestOpen_SucceedsRepeatedlyOnFullDisk guards that a box on a full disk can restart for ever:
 // recovery takes turns among the files it has.
-func TestFullDiskStillOpens(t *testing.T) {
+func TestOpen_SucceedsRepeatedlyOnFullDisk(t *testing.T) {
 	d := vfstest.New(1)
-	w, err := life(d, 1, model{}, true)
+	w, err := runWorkload(d, 1, logModel{}, true)
 	must(t, err)
 	for _, id := range w.log.Shards() {
-		must(t, w.log.Compact(id, w.want[id].last())) // so that everything can be carried
+		must(t, w.log.Compact(id, w.ackedModel[id].lastIndex())) // so that everything can be carried
 	}
-	must(t, w.log.rotate(position{w.log.cur.seq, w.log.cur.end}))
+	must(t, w.log.rotate(logPosition{w.log.activeSegment.seq, w.log.activeSegment.endOffset}))
 	must(t, w.log.Close())
 	d.SetCapacity(1)
 	for i := range 20 {

@@ -11,125 +11,125 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// TestKillAnywhere kills the program, not the power, at every operation. What the next one reads was perhaps never synced;
+// TestLog_SurvivesKillAtEveryOperation kills the program, not the power, at every operation. What the next one reads was perhaps never synced;
 // what it has shown must survive a power cut at any time after.
-func TestKillAnywhere(t *testing.T) {
-	for seed := range seeds(1) {
-		total := operations(t, seed)
-		for n := 1; n <= total; n += stride() {
+func TestLog_SurvivesKillAtEveryOperation(t *testing.T) {
+	for seed := range seedCount(1) {
+		total := countDiskOperations(t, seed)
+		for n := 1; n <= total; n += faultStride() {
 			t.Run(fmt.Sprintf("%d/%d", seed, n), func(t *testing.T) {
 				d := vfstest.New(seed<<32 + uint64(n))
-				d.CutAt(n)
-				w, err := life(d, seed, model{}, true)
+				d.CutPowerAt(n)
+				w, err := runWorkload(d, seed, logModel{}, true)
 				if err != nil && !errors.Is(err, vfstest.ErrPowerCut) {
 					t.Fatal(err)
 				}
-				d.Resume()
-				want := recovered(t, d, w)
+				d.ResumeAfterKill()
+				want := checkRecovery(t, d, w)
 				d.Restart()
-				recovered(t, d, &work{want: want, next: want})
+				checkRecovery(t, d, &randomWorkload{ackedModel: want, pendingModel: want})
 			})
 		}
 	}
 }
 
-// TestFailThenCut lets each operation fail, then cuts the power at each of the first
+// TestOpen_SurvivesPowerCutAfterIOError lets each operation fail, then cuts the power at each of the first
 // operations of the recovery that follows: it must not write over what it may still need.
-func TestFailThenCut(t *testing.T) {
-	for seed := range seeds(1) {
-		total := operations(t, seed)
-		for n := 1; n <= total; n += stride() {
+func TestOpen_SurvivesPowerCutAfterIOError(t *testing.T) {
+	for seed := range seedCount(1) {
+		total := countDiskOperations(t, seed)
+		for n := 1; n <= total; n += faultStride() {
 			for cut := 1; cut <= 4; cut++ {
 				d := vfstest.New(seed<<32 + uint64(n))
 				d.FailAt(n, os.ErrInvalid)
-				w, err := life(d, seed, model{}, true)
+				w, err := runWorkload(d, seed, logModel{}, true)
 				if err == nil {
 					break // nothing of it was needed
 				}
-				d.CutAt(cut)
+				d.CutPowerAt(cut)
 				if l, err := Open(testConfig(d)); err == nil {
 					l.Close()
 				}
 				d.Restart()
-				recovered(t, d, w)
+				checkRecovery(t, d, w)
 			}
 		}
 	}
 }
 
-// part is a stretch of a file and what its damage must be called.
-type part struct {
-	file     string
-	seq      uint64
-	from, to int64
-	tail     bool // the last batch, of which nobody knows that it was synced
+// batchRange is a stretch of a file and what its damage must be called.
+type batchRange struct {
+	file                   string
+	segmentSeq             uint64
+	startOffset, endOffset int64
+	isTail                 bool // the last batch, of which nobody knows that it was synced
 }
 
-// needed returns every byte that the log on the disk needs.
-func needed(t *testing.T, d *vfstest.Disk) []part {
+// neededBatchRanges returns every byte that the log on the disk needs.
+func neededBatchRanges(t *testing.T, d *vfstest.Disk) []batchRange {
 	t.Helper()
 	l, err := Open(testConfig(d.Clone(1)))
 	must(t, err)
 	must(t, l.Close())
 	probe := &Log{cfg: testConfig(d), shards: map[ident.ShardID]*Storage{}}
-	must(t, probe.openFiles())
-	newest, err := probe.findNewest()
+	must(t, probe.openSegmentFiles())
+	newest, err := probe.findNewestSegment()
 	must(t, err)
 	must(t, probe.replay(newest))
-	var parts []part
-	for _, s := range append(slices.Clone(probe.old), newest.segment) {
-		sc, err := probe.scan(s)
+	var ranges []batchRange
+	for _, s := range append(slices.Clone(probe.retainedSegments), newest.segment) {
+		sc, err := probe.scanSegment(s)
 		must(t, err)
 		for i, b := range sc.batches {
-			if b.follows && b.pos < s.end {
-				parts = append(parts, part{s.name, s.seq, b.pos, b.pos + headerSize + b.size, s == newest.segment && i == len(newest.batches)-1})
+			if b.contiguous && b.offset < s.endOffset {
+				ranges = append(ranges, batchRange{s.name, s.seq, b.offset, b.offset + batchHeaderSize + b.payloadSize, s == newest.segment && i == len(newest.batches)-1})
 			}
 		}
 	}
-	return parts
+	return ranges
 }
 
-// damagedDisk returns a disk with a log of several needed segments, and what it must say.
+// newMultiSegmentDisk returns a disk with a log of several needed segments, and what it must say.
 // Without a clean end the last batch is stated by nobody.
-func damagedDisk(t *testing.T, seed uint64, clean bool) (*vfstest.Disk, *work) {
+func newMultiSegmentDisk(t *testing.T, seed uint64, clean bool) (*vfstest.Disk, *randomWorkload) {
 	t.Helper()
 	d := vfstest.New(seed)
-	w, err := life(d, seed, model{}, true)
+	w, err := runWorkload(d, seed, logModel{}, true)
 	must(t, err)
 	for range 100 {
-		must(t, w.step())
-		if l := w.log; len(l.old) > 0 && l.cur.end > 3*page {
+		must(t, w.commitRandomBatch())
+		if l := w.log; len(l.retainedSegments) > 0 && l.activeSegment.endOffset > 3*pageSize {
 			break
 		}
 	}
-	w.next = w.want
+	w.pendingModel = w.ackedModel
 	if clean {
-		must(t, w.log.state())
+		must(t, w.log.writeSyncMarker())
 	}
 	must(t, w.log.Close())
 	return d, w
 }
 
-// TestFlips inverts bits everywhere: in what is needed it is damage, except in the very last
+// TestOpen_DetectsBitFlipsInNeededBatches inverts bits everywhere: in what is needed it is damage, except in the very last
 // batch, and whatever Open accepts has all that was acknowledged before that batch.
-func TestFlips(t *testing.T) {
+func TestOpen_DetectsBitFlipsInNeededBatches(t *testing.T) {
 	for _, clean := range []bool{true, false} {
-		d, w := damagedDisk(t, 3, clean)
-		for _, p := range needed(t, d) {
-			step := 1 + (p.to-p.from)/40
-			for off := p.from; off < p.to; off++ {
-				if off-p.from > headerSize+recordHead && (off-p.from)%step != 0 {
+		d, w := newMultiSegmentDisk(t, 3, clean)
+		for _, p := range neededBatchRanges(t, d) {
+			step := 1 + (p.endOffset-p.startOffset)/40
+			for off := p.startOffset; off < p.endOffset; off++ {
+				if off-p.startOffset > batchHeaderSize+recordHeaderSize && (off-p.startOffset)%step != 0 {
 					continue
 				}
 				c := d.Clone(uint64(off))
-				must(t, c.Flip("state/raftlog/"+p.file, off, uint(off)%8))
+				must(t, c.FlipBit("state/raftlog/"+p.file, off, uint(off)%8))
 				l, err := Open(testConfig(c))
 				switch {
-				case p.tail && err != nil:
+				case p.isTail && err != nil:
 					t.Errorf("%v: byte %d of the torn tail: %v", clean, off, err)
-				case p.tail && clean:
-					must(t, w.want.same(l))
-				case !p.tail && !errors.Is(err, ErrDamaged):
+				case p.isTail && clean:
+					must(t, w.ackedModel.checkMatches(l))
+				case !p.isTail && !errors.Is(err, ErrDamaged):
 					t.Errorf("%+v: byte %d: %v, want damage", p, off, err)
 				}
 				if l != nil {
@@ -140,52 +140,54 @@ func TestFlips(t *testing.T) {
 	}
 }
 
-// TestFlipsOutside inverts bits of everything that is not needed: nobody may notice.
-func TestFlipsOutside(t *testing.T) {
-	d, w := damagedDisk(t, 3, false)
-	parts := needed(t, d)
+// TestOpen_IgnoresBitFlipsInUnusedSpace inverts bits of everything that is not needed: nobody may notice.
+func TestOpen_IgnoresBitFlipsInUnusedSpace(t *testing.T) {
+	d, w := newMultiSegmentDisk(t, 3, false)
+	ranges := neededBatchRanges(t, d)
 	names, err := d.ReadDir("state/raftlog")
 	must(t, err)
 	for _, name := range names {
-		for off := int64(0); off < 6*page; off += int64(97 * stride()) {
-			if slices.ContainsFunc(parts, func(p part) bool { return p.file == name && p.from <= off && off < p.to }) {
+		for off := int64(0); off < 6*pageSize; off += int64(97 * faultStride()) {
+			if slices.ContainsFunc(ranges, func(p batchRange) bool { return p.file == name && p.startOffset <= off && off < p.endOffset }) {
 				continue
 			}
 			c := d.Clone(1)
-			if c.Flip("state/raftlog/"+name, off, 3) != nil {
+			if c.FlipBit("state/raftlog/"+name, off, 3) != nil {
 				continue
 			}
 			l, err := Open(testConfig(c))
 			if err != nil {
 				t.Fatalf("%s byte %d: %v", name, off, err)
 			}
-			must(t, w.want.same(l))
+			must(t, w.ackedModel.checkMatches(l))
 			must(t, l.Close())
 		}
 	}
 }
 
-// TestMissingSegment removes, empties and exchanges each file that is needed.
-func TestMissingSegment(t *testing.T) {
-	d, w := damagedDisk(t, 3, true)
-	newest := w.log.seq // nothing can state it when its file is gone
+// TestOpen_DetectsMissingOrZeroedSegment removes, empties and exchanges each file that is needed.
+func TestOpen_DetectsMissingOrZeroedSegment(t *testing.T) {
+	d, w := newMultiSegmentDisk(t, 3, true)
+	newest := w.log.maxSegmentSeq // nothing can state it when its file is gone
 	seen := map[string]bool{}
-	for _, p := range needed(t, d) {
+	for _, p := range neededBatchRanges(t, d) {
 		if seen[p.file] {
 			continue
 		}
 		seen[p.file] = true
-		for what, do := range map[string]func(*vfstest.Disk, string) error{
+		for what, corrupt := range map[string]func(*vfstest.Disk, string) error{
 			"removed": func(c *vfstest.Disk, name string) error { return c.Remove(name) },
-			"zeros":   func(c *vfstest.Disk, name string) error { return c.Alter(name, func(b []byte) { clear(b[:page]) }) },
+			"zeros": func(c *vfstest.Disk, name string) error {
+				return c.CorruptFile(name, func(b []byte) { clear(b[:pageSize]) })
+			},
 			"zero pages": func(c *vfstest.Disk, name string) error {
-				return c.Alter(name, func(b []byte) { clear(b[page : 2*page]) })
+				return c.CorruptFile(name, func(b []byte) { clear(b[pageSize : 2*pageSize]) })
 			},
 		} {
 			c := d.Clone(1)
-			must(t, do(c, "state/raftlog/"+p.file))
+			must(t, corrupt(c, "state/raftlog/"+p.file))
 			_, err := Open(testConfig(c))
-			if !errors.Is(err, ErrDamaged) && !(what == "removed" && p.seq == newest) {
+			if !errors.Is(err, ErrDamaged) && !(what == "removed" && p.segmentSeq == newest) {
 				t.Errorf("%s %s: %v", p.file, what, err)
 			}
 		}
@@ -195,18 +197,18 @@ func TestMissingSegment(t *testing.T) {
 	}
 }
 
-// TestDamageNamesShards guards that the damage of an old segment does not take shards along that have nothing there.
-func TestDamageNamesShards(t *testing.T) {
+// TestOpen_ReportsOnlyAffectedShards guards that the damage of an old segment does not take shards along that have nothing there.
+func TestOpen_ReportsOnlyAffectedShards(t *testing.T) {
 	d := vfstest.New(1)
-	l := open(t, testConfig(d))
+	l := mustOpen(t, testConfig(d))
 	for i := range uint64(12) { // shard 1 fills the first segments and is never compacted
-		must(t, l.commit([]Write{{Shard: 1, Entries: entries(1+i, 1, 1, 3500), HardState: hard(1, 1, 0)}}))
+		must(t, l.commitBatch([]Write{{Shard: 1, Entries: makeEntries(1+i, 1, 1, 3500), HardState: makeHardState(1, 1, 0)}}))
 	}
-	file, end := l.old[0].name, l.old[0].end
-	must(t, l.commit([]Write{{Shard: 2, Entries: entries(1, 3, 1, 9), HardState: hard(1, 1, 0)}}))
-	must(t, l.rotate(position{l.cur.seq, l.cur.end}))
+	file, end := l.retainedSegments[0].name, l.retainedSegments[0].endOffset
+	must(t, l.commitBatch([]Write{{Shard: 2, Entries: makeEntries(1, 3, 1, 9), HardState: makeHardState(1, 1, 0)}}))
+	must(t, l.rotate(logPosition{l.activeSegment.seq, l.activeSegment.endOffset}))
 	must(t, l.Close())
-	must(t, d.Flip("state/raftlog/"+file, end-page+100, 1))
+	must(t, d.FlipBit("state/raftlog/"+file, end-pageSize+100, 1))
 	_, err := Open(testConfig(d))
 	damaged, ok := errors.AsType[*DamagedError](err)
 	if !ok || damaged.File != file || !slices.Equal(damaged.Shards, []ident.ShardID{1}) {
@@ -214,32 +216,32 @@ func TestDamageNamesShards(t *testing.T) {
 	}
 }
 
-// TestLostCheckpointMayTouchAll guards that a newest segment without checkpoint is
+// TestOpen_CorruptCheckpointAffectsAllShards guards that a newest segment without checkpoint is
 // damage, and not taken for a younger log that ends earlier.
-func TestLostCheckpointMayTouchAll(t *testing.T) {
-	d, w := damagedDisk(t, 3, false)
-	must(t, d.Flip("state/raftlog/"+needed(t, d)[len(needed(t, d))-1].file, 70, 1))
+func TestOpen_CorruptCheckpointAffectsAllShards(t *testing.T) {
+	d, w := newMultiSegmentDisk(t, 3, false)
+	must(t, d.FlipBit("state/raftlog/"+neededBatchRanges(t, d)[len(neededBatchRanges(t, d))-1].file, 70, 1))
 	_, err := Open(testConfig(d))
 	damaged, ok := errors.AsType[*DamagedError](err)
 	if !ok || damaged.Shards != nil {
-		t.Errorf("%v: %+v, shards are %v", err, damaged, w.want)
+		t.Errorf("%v: %+v, shards are %v", err, damaged, w.ackedModel)
 	}
 }
 
-// TestRotAfterOpen guards that an entry is verified each time it is read from a file.
-func TestRotAfterOpen(t *testing.T) {
+// TestStorage_DetectsCorruptionAfterOpen guards that an entry is verified each time it is read from a file.
+func TestStorage_DetectsCorruptionAfterOpen(t *testing.T) {
 	d := vfstest.New(1)
-	l := open(t, testConfig(d))
+	l := mustOpen(t, testConfig(d))
 	defer l.Close()
 	for i := range uint64(4) {
-		must(t, l.commit([]Write{{Shard: 1, Entries: entries(1+i, 1, 1, 400)}}))
+		must(t, l.commitBatch([]Write{{Shard: 1, Entries: makeEntries(1+i, 1, 1, 400)}}))
 	}
 	at := l.shards[1].slots[0]
-	if at.entry != nil {
+	if at.cachedEntry != nil {
 		t.Fatal("still in memory")
 	}
-	must(t, d.Flip("state/raftlog/"+at.seg.name, int64(at.off)+50, 0))
-	_, err := l.Shard(1).Entries(1, 2, 0)
+	must(t, d.FlipBit("state/raftlog/"+at.segment.name, int64(at.offset)+50, 0))
+	_, err := l.ShardStorage(1).Entries(1, 2, 0)
 	if damaged, ok := errors.AsType[*DamagedError](err); !ok || damaged.Shards[0] != 1 {
 		t.Errorf("read a rotten entry: %v", err)
 	}

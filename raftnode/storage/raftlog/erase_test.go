@@ -11,7 +11,7 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-func onDisk(t *testing.T, d *vfstest.Disk, text []byte) bool {
+func logFilesContain(t *testing.T, d *vfstest.Disk, text []byte) bool {
 	t.Helper()
 	dir := testConfig(d).Dir
 	names, err := d.ReadDir(dir)
@@ -30,41 +30,41 @@ func onDisk(t *testing.T, d *vfstest.Disk, text []byte) bool {
 
 func TestErase_OverwritesCompactedEntries(t *testing.T) {
 	d := vfstest.New(1)
-	l := open(t, testConfig(d))
-	stop := run(t, l)
-	written := entries(1, 40, 7, 1500) // several segments
+	l := mustOpen(t, testConfig(d))
+	stop := startLog(t, l)
+	written := makeEntries(1, 40, 7, 1500) // several segments
 	for i := range written {
-		must(t, submit(l, Write{Shard: 2, Entries: written[i : i+1], HardState: hard(7, 1, uint64(i+1))}))
+		must(t, submitAndWait(l, Write{Shard: 2, Entries: written[i : i+1], HardState: makeHardState(7, 1, uint64(i+1))}))
 	}
-	const cut = 37
-	must(t, l.Compact(2, cut))
-	if !onDisk(t, d, written[cut-1].Data) {
+	const compactIndex = 37
+	must(t, l.Compact(2, compactIndex))
+	if !logFilesContain(t, d, written[compactIndex-1].Data) {
 		t.Fatal("compaction alone has removed the entry")
 	}
 	must(t, l.Erase(t.Context()))
 	stop()
 	for i, e := range written {
-		if got := onDisk(t, d, e.Data[:100]); got != (i >= cut) {
+		if got := logFilesContain(t, d, e.Data[:100]); got != (i >= compactIndex) {
 			t.Errorf("entry %d is on the disk: %t", i+1, got)
 		}
 	}
-	l = open(t, testConfig(d))
+	l = mustOpen(t, testConfig(d))
 	defer l.Close()
-	diff(t, read(t, l.Shard(2)), content{Hard: hard(7, 1, 40), First: cut + 1, Base: 7, Entries: written[cut:]})
+	assertContentsEqual(t, readShardContents(t, l.ShardStorage(2)), shardContents{HardState: makeHardState(7, 1, 40), FirstIndex: compactIndex + 1, BaseTerm: 7, Entries: written[compactIndex:]})
 }
 
 func TestErase_SurvivesAPowerCutAnywhere(t *testing.T) {
-	for seed := range seeds(3) {
+	for seed := range seedCount(3) {
 		for n, erased := 1, false; !erased; n++ {
 			d := vfstest.New(seed<<32 + uint64(n))
-			w, err := life(d, seed, model{}, false)
+			w, err := runWorkload(d, seed, logModel{}, false)
 			must(t, err)
-			w.next = w.want
-			d.CutAt(n)
-			erased = w.log.erase(t.Context(), make(chan error, 1)) == nil && !d.Off()
-			d.Cut()
+			w.pendingModel = w.ackedModel
+			d.CutPowerAt(n)
+			erased = w.log.eraseSegments(t.Context(), make(chan error, 1)) == nil && !d.IsPoweredOff()
+			d.CutPower()
 			d.Restart()
-			if _, err := life(d, seed+1, recovered(t, d, w), true); err != nil {
+			if _, err := runWorkload(d, seed+1, checkRecovery(t, d, w), true); err != nil {
 				t.Fatalf("seed %d, cut at %d: %v", seed, n, err)
 			}
 		}

@@ -14,26 +14,26 @@ import (
 	"redhen/provision/ident"
 )
 
-// model is what a log has to say, in the simplest words.
-type model map[ident.ShardID]*modelShard
+// logModel is what a log has to say, in the simplest words.
+type logModel map[ident.ShardID]*shardModel
 
-type modelShard struct {
-	hard           hardState
-	base, baseTerm uint64
-	entries        []*raftpb.Entry
+type shardModel struct {
+	hardState           hardState
+	baseIndex, baseTerm uint64
+	entries             []*raftpb.Entry
 }
 
-func (m *modelShard) last() uint64 { return m.base + uint64(len(m.entries)) }
+func (m *shardModel) lastIndex() uint64 { return m.baseIndex + uint64(len(m.entries)) }
 
-func (m *modelShard) term(i uint64) uint64 {
-	if i == m.base {
+func (m *shardModel) termAt(i uint64) uint64 {
+	if i == m.baseIndex {
 		return m.baseTerm
 	}
-	return m.entries[i-m.base-1].GetTerm()
+	return m.entries[i-m.baseIndex-1].GetTerm()
 }
 
-func (m model) clone() model {
-	c := model{}
+func (m logModel) clone() logModel {
+	c := logModel{}
 	for id, s := range m {
 		s := *s
 		s.entries = slices.Clone(s.entries)
@@ -42,43 +42,43 @@ func (m model) clone() model {
 	return c
 }
 
-func (m model) apply(ws []Write) {
+func (m logModel) applyWrites(ws []Write) {
 	for _, w := range ws {
 		s := m[w.Shard]
-		if s == nil || w.Forget {
-			s = &modelShard{}
+		if s == nil || w.DeleteShard {
+			s = &shardModel{}
 			m[w.Shard] = s
 		}
 		if w.Snapshot != nil {
-			s.base, s.baseTerm, s.entries = w.Snapshot.GetIndex(), w.Snapshot.GetTerm(), nil
+			s.baseIndex, s.baseTerm, s.entries = w.Snapshot.GetIndex(), w.Snapshot.GetTerm(), nil
 		}
 		for _, e := range w.Entries {
-			s.entries = append(slices.Clone(s.entries[:e.GetIndex()-s.base-1]), e)
+			s.entries = append(slices.Clone(s.entries[:e.GetIndex()-s.baseIndex-1]), e)
 		}
 		if h := w.HardState; h != nil {
-			s.hard = hardState{h.GetTerm(), h.GetVote(), h.GetCommit()}
+			s.hardState = hardState{h.GetTerm(), h.GetVote(), h.GetCommit()}
 		}
-		if w.Forget && w.Snapshot == nil && len(w.Entries) == 0 && w.HardState == nil {
+		if w.DeleteShard && w.Snapshot == nil && len(w.Entries) == 0 && w.HardState == nil {
 			delete(m, w.Shard)
 		}
 	}
 }
 
-// same says how the log differs; nil when it says what it must. After a restart the first index and
+// checkMatches says how the log differs; nil when it says what it must. After a restart the first index and
 // the commit index may be older than they were, nothing else.
-func (m model) same(l *Log) error {
+func (m logModel) checkMatches(l *Log) error {
 	if got, want := l.Shards(), slices.Sorted(maps.Keys(m)); !slices.Equal(got, want) {
 		return fmt.Errorf("shards %v, want %v", got, want)
 	}
 	for id, want := range m {
-		s := l.Shard(id)
-		if s.hard.term != want.hard.term || s.hard.vote != want.hard.vote || s.hard.commit > want.hard.commit {
-			return fmt.Errorf("shard %v: hard state %v, want %v", id, s.hard, want.hard)
+		s := l.ShardStorage(id)
+		if s.hardState.term != want.hardState.term || s.hardState.vote != want.hardState.vote || s.hardState.commit > want.hardState.commit {
+			return fmt.Errorf("shard %v: hard state %v, want %v", id, s.hardState, want.hardState)
 		}
-		if s.base > want.base || s.last() != want.last() {
-			return fmt.Errorf("shard %v: %d to %d, want %d to %d", id, s.base, s.last(), want.base, want.last())
+		if s.baseIndex > want.baseIndex || s.lastIndexLocked() != want.lastIndex() {
+			return fmt.Errorf("shard %v: %d to %d, want %d to %d", id, s.baseIndex, s.lastIndexLocked(), want.baseIndex, want.lastIndex())
 		}
-		if term, err := s.Term(want.base); err != nil || term != want.baseTerm {
+		if term, err := s.Term(want.baseIndex); err != nil || term != want.baseTerm {
 			return fmt.Errorf("shard %v: term %d, %v before the first, want %d", id, term, err, want.baseTerm)
 		}
 		for _, e := range want.entries {
@@ -90,104 +90,104 @@ func (m model) same(l *Log) error {
 				return fmt.Errorf("shard %v: entry %v, want %v", id, got[0], e)
 			}
 		}
-		if _, err := s.Entries(s.base+1, s.last()+1, 1<<40); err != nil && s.last() > s.base {
-			return fmt.Errorf("shard %v from %d: %w", id, s.base+1, err)
+		if _, err := s.Entries(s.baseIndex+1, s.lastIndexLocked()+1, 1<<40); err != nil && s.lastIndexLocked() > s.baseIndex {
+			return fmt.Errorf("shard %v from %d: %w", id, s.baseIndex+1, err)
 		}
 	}
 	return nil
 }
 
-// adopt is the model of what a log says.
-func adopt(t testing.TB, l *Log) model {
+// modelFromLog is the model of what a log says.
+func modelFromLog(t testing.TB, l *Log) logModel {
 	t.Helper()
-	m := model{}
+	m := logModel{}
 	for _, id := range l.Shards() {
-		s := l.Shard(id)
-		m[id] = &modelShard{hard: s.hard, base: s.base, baseTerm: s.baseTerm, entries: read(t, s).Entries}
+		s := l.ShardStorage(id)
+		m[id] = &shardModel{hardState: s.hardState, baseIndex: s.baseIndex, baseTerm: s.baseTerm, entries: readShardContents(t, s).Entries}
 	}
 	return m
 }
 
-// work draws writes that a raft group could ask for, and does them on log and model.
-type work struct {
-	rng  *rand.Rand
-	log  *Log
-	want model
-	next model // what the log says if the failing commit took place
-	big  bool  // now and then an entry larger than a segment
+// randomWorkload draws writes that a raft group could ask for, and does them on log and model.
+type randomWorkload struct {
+	rng                 *rand.Rand
+	log                 *Log
+	ackedModel          logModel
+	pendingModel        logModel // what the log says if the failing commit took place
+	useOversizedEntries bool     // now and then an entry larger than a segment
 }
 
-func newWork(seed uint64, l *Log, m model) *work {
-	return &work{rng: rand.New(rand.NewPCG(seed, 2)), log: l, want: m}
+func newRandomWorkload(seed uint64, l *Log, m logModel) *randomWorkload {
+	return &randomWorkload{rng: rand.New(rand.NewPCG(seed, 2)), log: l, ackedModel: m}
 }
 
-// step does one batch of one to three writes, then perhaps compacts.
-func (w *work) step() error {
-	w.next = w.want.clone()
+// commitRandomBatch does one batch of one to three writes, then perhaps compacts.
+func (w *randomWorkload) commitRandomBatch() error {
+	w.pendingModel = w.ackedModel.clone()
 	var ws []Write
 	for range 1 + w.rng.IntN(3) {
-		x := w.draw(w.next)
-		w.next.apply([]Write{x})
+		x := w.randomWrite(w.pendingModel)
+		w.pendingModel.applyWrites([]Write{x})
 		ws = append(ws, x)
 	}
 	var failed error
 	for i := range ws {
 		ws[i].Done = func(err error) { failed = errors.Join(failed, err) }
 	}
-	if err := w.log.commit(ws); err != nil {
+	if err := w.log.commitBatch(ws); err != nil {
 		w.log.stop(err)
 		return err
 	}
 	if failed != nil {
 		return fmt.Errorf("refused: %w", failed)
 	}
-	w.want = w.next
-	return w.compact()
+	w.ackedModel = w.pendingModel
+	return w.maybeCompact()
 }
 
-func (w *work) compact() error {
+func (w *randomWorkload) maybeCompact() error {
 	id := ident.ShardID(2 + w.rng.IntN(4)) // never shard 1
-	s := w.want[id]
-	if s == nil || w.rng.IntN(3) > 0 || s.hard.commit <= s.base {
+	s := w.ackedModel[id]
+	if s == nil || w.rng.IntN(3) > 0 || s.hardState.commit <= s.baseIndex {
 		return nil
 	}
-	i := s.base + 1 + w.rng.Uint64N(s.hard.commit-s.base)
-	s.baseTerm, s.entries = s.term(i), s.entries[i-s.base:]
-	s.base = i
+	i := s.baseIndex + 1 + w.rng.Uint64N(s.hardState.commit-s.baseIndex)
+	s.baseTerm, s.entries = s.termAt(i), s.entries[i-s.baseIndex:]
+	s.baseIndex = i
 	return w.log.Compact(id, i)
 }
 
-// draw draws a write to shards 1–5. Shard 1 is small and never compacted.
-func (w *work) draw(m model) Write {
+// randomWrite draws a write to shards 1–5. Shard 1 is small and never compacted.
+func (w *randomWorkload) randomWrite(m logModel) Write {
 	x := Write{Shard: ident.ShardID(1 + w.rng.IntN(5))}
 	s := m[x.Shard]
 	if s == nil {
-		s = &modelShard{}
+		s = &shardModel{}
 	}
-	term := max(s.hard.term, s.term(s.last()), 1)
+	term := max(s.hardState.term, s.termAt(s.lastIndex()), 1)
 	switch k := w.rng.IntN(40); {
 	case x.Shard > 1 && k == 0:
-		x.Forget = true
+		x.DeleteShard = true
 	case x.Shard > 1 && k == 1:
-		i := s.last() + w.rng.Uint64N(5)
+		i := s.lastIndex() + w.rng.Uint64N(5)
 		x.Snapshot = &raftpb.SnapshotMetadata{Index: &i, Term: &term}
-		x.HardState = hard(term, 0, i)
+		x.HardState = makeHardState(term, 0, i)
 	case k < 8:
-		x.HardState = hard(term, s.hard.vote, max(s.hard.commit, s.base)+w.rng.Uint64N(1+s.last()-max(s.hard.commit, s.base)))
+		x.HardState = makeHardState(term, s.hardState.vote, max(s.hardState.commit, s.baseIndex)+w.rng.Uint64N(1+s.lastIndex()-max(s.hardState.commit, s.baseIndex)))
 	case k < 11:
-		x.HardState = hard(term+1, w.rng.Uint64N(3), s.hard.commit)
+		x.HardState = makeHardState(term+1, w.rng.Uint64N(3), s.hardState.commit)
 	case k < 15: // replaces the suffix that is not committed
-		low := max(s.hard.commit, s.base) + 1
-		x.Entries = entries(low+w.rng.Uint64N(1+s.last()+1-low), 1+w.rng.Uint64N(3), term+1, w.rng.IntN(200))
-		x.HardState = hard(term+1, 0, s.hard.commit)
+		low := max(s.hardState.commit, s.baseIndex) + 1
+		x.Entries = makeEntries(low+w.rng.Uint64N(1+s.lastIndex()+1-low), 1+w.rng.Uint64N(3), term+1, w.rng.IntN(200))
+		x.HardState = makeHardState(term+1, 0, s.hardState.commit)
 	default:
 		size := w.rng.IntN(200)
 		if x.Shard == 1 {
 			size = 1
-		} else if w.big && w.rng.IntN(12) == 0 {
+		} else if w.useOversizedEntries && w.rng.IntN(12) == 0 {
 			size = 3000 + w.rng.IntN(30000)
 		}
-		x.Entries = entries(s.last()+1, 1+w.rng.Uint64N(4), term, size)
+		x.Entries = makeEntries(s.lastIndex()+1, 1+w.rng.Uint64N(4), term, size)
 	}
 	return x
 }

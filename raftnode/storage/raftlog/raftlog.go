@@ -71,8 +71,8 @@ import (
 // it was a failed write or sync. A stopped log is never restarted; open it anew.
 var ErrStopped = errors.New("raft log stopped")
 
-// ErrInvalid is what a Write gets that does not continue its shard's log, or is too large. The log goes on without it.
-var ErrInvalid = errors.New("not a valid write to the raft log")
+// ErrInvalidWrite is what a Write gets that does not continue its shard's log, or is too large. The log goes on without it.
+var ErrInvalidWrite = errors.New("not a valid write to the raft log")
 
 const (
 	// DefaultSegmentBytes is the size of a segment.
@@ -82,7 +82,7 @@ const (
 	// MaxWriteBytes limits the entries of one Write, as stored.
 	MaxWriteBytes = 64 << 20
 
-	batchBytes = 1 << 20 // a batch takes no further Write above this
+	targetBatchBytes = 1 << 20 // a batch takes no further Write above this
 )
 
 // Config says where a log is and how large its parts are.
@@ -94,12 +94,12 @@ type Config struct {
 	Rand         io.Reader    // draws the IDs of segments; nil means crypto/rand
 	Logger       *slog.Logger // nil means none
 
-	// Room says how many bytes are free; nil means that it is not known. A segment is
+	// FreeSpace says how many bytes are free; nil means that it is not known. A segment is
 	// not even begun where there is none for it, so that others keep the last room.
-	Room func() (int64, error)
+	FreeSpace func() (int64, error)
 }
 
-func (c *Config) validate() error {
+func (c *Config) applyDefaultsAndValidate() error {
 	if c.FS == nil {
 		c.FS = vfs.OS{}
 	}
@@ -115,7 +115,7 @@ func (c *Config) validate() error {
 	if c.CacheBytes == 0 {
 		c.CacheBytes = DefaultCacheBytes
 	}
-	if c.Dir == "" || c.SegmentBytes%page != 0 || c.SegmentBytes < 4*page || c.SegmentBytes > 1<<30 {
+	if c.Dir == "" || c.SegmentBytes%pageSize != 0 || c.SegmentBytes < 4*pageSize || c.SegmentBytes > 1<<30 {
 		return fmt.Errorf("raft log in %q with segments of %d bytes: bad config", c.Dir, c.SegmentBytes)
 	}
 	return nil
@@ -124,12 +124,12 @@ func (c *Config) validate() error {
 // Write is one atomic change of one shard's log: all of it is recovered or none.
 // Its parts take effect in the order Forget, Snapshot, Entries, HardState.
 type Write struct {
-	Shard     ident.ShardID
-	Forget    bool                     // removes everything of the shard before the rest
-	Snapshot  *raftpb.SnapshotMetadata // drops all entries; the log begins after its index
-	Entries   []*raftpb.Entry          // contiguous; they replace all entries from the first one's index on
-	HardState *raftpb.HardState        // nil means unchanged
-	Done      func(error)              // nil means that nobody wants to know
+	Shard       ident.ShardID
+	DeleteShard bool                     // removes everything of the shard before the rest
+	Snapshot    *raftpb.SnapshotMetadata // drops all entries; the log begins after its index
+	Entries     []*raftpb.Entry          // contiguous; they replace all entries from the first one's index on
+	HardState   *raftpb.HardState        // nil means unchanged
+	Done        func(error)              // nil means that nobody wants to know
 }
 
 // Log is an open log. All methods are safe for concurrent use.
@@ -137,28 +137,28 @@ type Log struct {
 	cfg Config
 
 	// Of the goroutine in Run (before that, of Open) alone.
-	cur      *segment
-	begun    int64      // where the newest segment's checkpoint ends
-	old      []*segment // needed by live entries, as the newest checkpoint says
-	spare    []*segment
-	seq      uint64 // highest ever seen
-	names    int    // highest number of a file
-	buf      batch
-	dirty    map[ident.ShardID]bool // hard states that wait for the next batch
-	stated   bool                   // everything written is stated synced
-	evicting *segment               // the next checkpoint must not list it
+	activeSegment      *segment
+	checkpointEnd      int64      // where the newest segment's checkpoint ends
+	retainedSegments   []*segment // needed by live entries, as the newest checkpoint says
+	spareSegments      []*segment
+	maxSegmentSeq      uint64 // highest ever seen
+	maxFileNumber      int    // highest number of a file
+	pendingBatch       batchBuilder
+	unsyncedHardStates map[ident.ShardID]bool // hard states that wait for the next batch
+	syncMarkerWritten  bool                   // everything written is stated synced
+	evictingSegment    *segment               // the next checkpoint must not list it
 
-	erasures chan chan<- error // requests of Erase
+	eraseRequests chan chan<- error // requests of Erase
 
 	mu     sync.RWMutex // guards shards and all in them, and is held while an entry is read from a file
 	shards map[ident.ShardID]*Storage
 
-	full atomic.Bool // writes wait for room
+	diskFull atomic.Bool // writes wait for room
 
-	qmu    sync.Mutex // guards the fields below; never held while another lock is taken
-	queue  []Write
-	wake   chan struct{} // has room for one
-	failed error         // set once, then Submit refuses
+	queueMu     sync.Mutex // guards the fields below; never held while another lock is taken
+	writeQueue  []Write
+	queueSignal chan struct{} // has room for one
+	stopErr     error         // set once, then Submit refuses
 }
 
 // Run writes what is submitted, until ctx ends or a write or sync fails. When a fresh segment is needed and
@@ -170,15 +170,15 @@ func (l *Log) Run(ctx context.Context) error {
 		var err error
 		select {
 		case <-ctx.Done():
-			if err = l.drain(ctx); err == nil {
-				err = l.state()
+			if err = l.drainQueue(ctx); err == nil {
+				err = l.writeSyncMarker()
 			}
 			l.stop(err)
 			return err
-		case <-l.wake:
-			err = l.drain(ctx)
-		case done := <-l.erasures:
-			err = l.erase(ctx, done)
+		case <-l.queueSignal:
+			err = l.drainQueue(ctx)
+		case done := <-l.eraseRequests:
+			err = l.eraseSegments(ctx, done)
 		}
 		if err != nil {
 			l.stop(err)
@@ -194,33 +194,33 @@ func (l *Log) Run(ctx context.Context) error {
 // (see raft.MustSync), and a commit would cost two flushes instead of one.
 // The entries must not be changed any more.
 func (l *Log) Submit(w Write) {
-	l.qmu.Lock()
-	err := l.failed
+	l.queueMu.Lock()
+	err := l.stopErr
 	if err == nil {
-		l.queue = append(l.queue, w)
+		l.writeQueue = append(l.writeQueue, w)
 	}
-	l.qmu.Unlock()
+	l.queueMu.Unlock()
 	if err != nil {
-		w.done(err)
+		w.reportResult(err)
 		return
 	}
 	select {
-	case l.wake <- struct{}{}:
+	case l.queueSignal <- struct{}{}:
 	default:
 	}
 }
 
-func (w Write) done(err error) {
+func (w Write) reportResult(err error) {
 	if w.Done != nil {
 		w.Done(err)
 	}
 }
 
-// Full reports whether writes wait because the disk has no room.
-func (l *Log) Full() bool { return l.full.Load() }
+// IsDiskFull reports whether writes wait because the disk has no room.
+func (l *Log) IsDiskFull() bool { return l.diskFull.Load() }
 
-// Forget removes all of a shard, durably with the next batch. Its Storage is empty then, and may be used for another replica.
-func (l *Log) Forget(shard ident.ShardID) { l.Submit(Write{Shard: shard, Forget: true}) }
+// DeleteShard removes all of a shard, durably with the next batch. Its Storage is empty then, and may be used for another replica.
+func (l *Log) DeleteShard(shard ident.ShardID) { l.Submit(Write{Shard: shard, DeleteShard: true}) }
 
 // Compact drops the entries up to and with index, which must be below what is applied
 // durably. It costs no write: until the next checkpoint a restart may bring them back.
@@ -228,21 +228,21 @@ func (l *Log) Compact(shard ident.ShardID, index uint64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.shards[shard]
-	if s == nil || index > s.last() {
-		return fmt.Errorf("compact shard %v to %d: %w: beyond the end", shard, index, ErrInvalid)
+	if s == nil || index > s.lastIndexLocked() {
+		return fmt.Errorf("compact shard %v to %d: %w: beyond the end", shard, index, ErrInvalidWrite)
 	}
-	s.compact(index)
+	s.compactThrough(index)
 	return nil
 }
 
-// Shard returns the storage of a shard, always the same one; empty when the log has nothing of it.
-func (l *Log) Shard(shard ident.ShardID) *Storage {
+// ShardStorage returns the storage of a shard, always the same one; empty when the log has nothing of it.
+func (l *Log) ShardStorage(shard ident.ShardID) *Storage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.storage(shard)
+	return l.shardStorageLocked(shard)
 }
 
-func (l *Log) storage(shard ident.ShardID) *Storage {
+func (l *Log) shardStorageLocked(shard ident.ShardID) *Storage {
 	s := l.shards[shard]
 	if s == nil {
 		s = &Storage{log: l, shard: shard}
@@ -255,12 +255,12 @@ func (l *Log) storage(shard ident.ShardID) *Storage {
 func (l *Log) Shards() []ident.ShardID {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.known()
+	return l.shardIDsLocked()
 }
 
-func (l *Log) known() []ident.ShardID {
+func (l *Log) shardIDsLocked() []ident.ShardID {
 	ids := slices.Sorted(maps.Keys(l.shards))
-	return slices.DeleteFunc(ids, func(id ident.ShardID) bool { return !l.shards[id].exists })
+	return slices.DeleteFunc(ids, func(id ident.ShardID) bool { return !l.shards[id].hasData })
 }
 
 // Close closes the files of a log whose Run was never called. What is queued gets ErrStopped.
@@ -273,15 +273,15 @@ func (l *Log) stop(cause error) error {
 		err = fmt.Errorf("%w: %w", ErrStopped, cause)
 		l.cfg.Logger.Error("raft log stopped", "err", cause)
 	}
-	l.qmu.Lock()
-	queue := l.queue
-	l.queue = nil
-	if l.failed == nil {
-		l.failed = err
+	l.queueMu.Lock()
+	queue := l.writeQueue
+	l.writeQueue = nil
+	if l.stopErr == nil {
+		l.stopErr = err
 	}
-	l.qmu.Unlock()
+	l.queueMu.Unlock()
 	for _, w := range queue {
-		w.done(err)
+		w.reportResult(err)
 	}
 	return l.closeFiles()
 }
@@ -290,18 +290,18 @@ func (l *Log) closeFiles() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var errs []error
-	for s := range l.segments() {
+	for s := range l.allSegments() {
 		errs = append(errs, s.file.Close())
 	}
-	l.old, l.spare, l.cur = nil, nil, nil
+	l.retainedSegments, l.spareSegments, l.activeSegment = nil, nil, nil
 	return errors.Join(errs...)
 }
 
-func (l *Log) segments() func(func(*segment) bool) {
+func (l *Log) allSegments() func(func(*segment) bool) {
 	return func(yield func(*segment) bool) {
-		all := append(slices.Clone(l.old), l.spare...)
-		if l.cur != nil {
-			all = append(all, l.cur)
+		all := append(slices.Clone(l.retainedSegments), l.spareSegments...)
+		if l.activeSegment != nil {
+			all = append(all, l.activeSegment)
 		}
 		for _, s := range all {
 			if !yield(s) {

@@ -21,10 +21,10 @@ import (
 
 // testConfig has segments of six pages, so that everything happens often.
 func testConfig(fs vfs.FS) Config {
-	return Config{FS: fs, Dir: "state/raftlog", SegmentBytes: 6 * page, CacheBytes: 600, Rand: rand.NewChaCha8([32]byte{1})}
+	return Config{FS: fs, Dir: "state/raftlog", SegmentBytes: 6 * pageSize, CacheBytes: 600, Rand: rand.NewChaCha8([32]byte{1})}
 }
 
-func open(t testing.TB, cfg Config) *Log {
+func mustOpen(t testing.TB, cfg Config) *Log {
 	t.Helper()
 	l, err := Open(cfg)
 	if err != nil {
@@ -33,8 +33,8 @@ func open(t testing.TB, cfg Config) *Log {
 	return l
 }
 
-// run starts the log; stop ends it cleanly.
-func run(t testing.TB, l *Log) (stop func()) {
+// startLog starts the log; stop ends it cleanly.
+func startLog(t testing.TB, l *Log) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -49,8 +49,8 @@ func run(t testing.TB, l *Log) (stop func()) {
 	return stop
 }
 
-// submit does writes in order and returns their errors.
-func submit(l *Log, ws ...Write) error {
+// submitAndWait does writes in order and returns their errors.
+func submitAndWait(l *Log, ws ...Write) error {
 	errs := make(chan error, len(ws))
 	for _, w := range ws {
 		w.Done = func(err error) { errs <- err }
@@ -70,7 +70,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func entries(first, n, term uint64, size int) []*raftpb.Entry {
+func makeEntries(first, n, term uint64, size int) []*raftpb.Entry {
 	var es []*raftpb.Entry
 	for i := first; i < first+n; i++ {
 		var data []byte // raft's own entries have none
@@ -82,34 +82,34 @@ func entries(first, n, term uint64, size int) []*raftpb.Entry {
 	return es
 }
 
-func hard(term, vote, commit uint64) *raftpb.HardState {
+func makeHardState(term, vote, commit uint64) *raftpb.HardState {
 	return &raftpb.HardState{Term: &term, Vote: &vote, Commit: &commit}
 }
 
-// content is what one shard's storage says, all of it.
-type content struct {
-	Hard    *raftpb.HardState
-	First   uint64
-	Base    uint64 // term before the first
-	Entries []*raftpb.Entry
+// shardContents is what one shard's storage says, all of it.
+type shardContents struct {
+	HardState  *raftpb.HardState
+	FirstIndex uint64
+	BaseTerm   uint64 // term before the first
+	Entries    []*raftpb.Entry
 }
 
-func read(t testing.TB, s *Storage) content {
+func readShardContents(t testing.TB, s *Storage) shardContents {
 	t.Helper()
-	var c content
+	var c shardContents
 	var err error
-	if c.Hard, _, err = s.InitialState(); err != nil {
+	if c.HardState, _, err = s.InitialState(); err != nil {
 		t.Fatal(err)
 	}
-	c.First, _ = s.FirstIndex()
+	c.FirstIndex, _ = s.FirstIndex()
 	last, _ := s.LastIndex()
-	if c.Base, err = s.Term(c.First - 1); err != nil {
+	if c.BaseTerm, err = s.Term(c.FirstIndex - 1); err != nil {
 		t.Fatal(err)
 	}
-	if last < c.First {
+	if last < c.FirstIndex {
 		return c
 	}
-	if c.Entries, err = s.Entries(c.First, last+1, 1<<40); err != nil {
+	if c.Entries, err = s.Entries(c.FirstIndex, last+1, 1<<40); err != nil {
 		t.Fatal(err)
 	}
 	for _, e := range c.Entries {
@@ -120,33 +120,33 @@ func read(t testing.TB, s *Storage) content {
 	return c
 }
 
-func diff(t testing.TB, got, want content) {
+func assertContentsEqual(t testing.TB, got, want shardContents) {
 	t.Helper()
 	if d := cmp.Diff(want, got, protocmp.Transform()); d != "" {
 		t.Fatalf("want (-), got (+):\n%s", d)
 	}
 }
 
-// TestStorage is the conformance suite of raft.Storage: in memory, from files, and after opening again.
-func TestStorage(t *testing.T) {
+// TestStorage_Conformance is the conformance suite of raft.Storage: in memory, from files, and after opening again.
+func TestStorage_Conformance(t *testing.T) {
 	for _, cache := range []int{1, 1 << 20} {
 		cfg := testConfig(vfstest.New(1))
 		cfg.CacheBytes = cache
-		l := open(t, cfg)
-		stop := run(t, l)
-		s := l.Shard(7)
-		testEmpty(t, s)
-		must(t, submit(l,
-			Write{Shard: 7, Entries: entries(1, 10, 1, 100), HardState: hard(1, 2, 0)},
-			Write{Shard: 9, Entries: entries(1, 3, 5, 10)},
-			Write{Shard: 7, Entries: entries(8, 5, 3, 100), HardState: hard(3, 0, 4)}, // replaces 8, 9, 10
+		l := mustOpen(t, cfg)
+		stop := startLog(t, l)
+		s := l.ShardStorage(7)
+		checkEmptyStorage(t, s)
+		must(t, submitAndWait(l,
+			Write{Shard: 7, Entries: makeEntries(1, 10, 1, 100), HardState: makeHardState(1, 2, 0)},
+			Write{Shard: 9, Entries: makeEntries(1, 3, 5, 10)},
+			Write{Shard: 7, Entries: makeEntries(8, 5, 3, 100), HardState: makeHardState(3, 0, 4)}, // replaces 8, 9, 10
 		))
 		must(t, l.Compact(7, 4))
-		testFilled(t, s)
+		checkFilledStorage(t, s)
 		stop()
-		l = open(t, cfg)
+		l = mustOpen(t, cfg)
 		must(t, l.Compact(7, 4)) // may have been forgotten
-		testFilled(t, l.Shard(7))
+		checkFilledStorage(t, l.ShardStorage(7))
 		if got := l.Shards(); !slices.Equal(got, []ident.ShardID{7, 9}) {
 			t.Errorf("shards %v", got)
 		}
@@ -154,9 +154,9 @@ func TestStorage(t *testing.T) {
 	}
 }
 
-func testEmpty(t *testing.T, s *Storage) {
+func checkEmptyStorage(t *testing.T, s *Storage) {
 	t.Helper()
-	diff(t, read(t, s), content{First: 1})
+	assertContentsEqual(t, readShardContents(t, s), shardContents{FirstIndex: 1})
 	_, cs, err := s.InitialState()
 	if cs == nil || err != nil {
 		t.Errorf("conf state of an empty log: %v, %v", cs, err)
@@ -169,11 +169,11 @@ func testEmpty(t *testing.T, s *Storage) {
 	}
 }
 
-func testFilled(t *testing.T, s *Storage) {
+func checkFilledStorage(t *testing.T, s *Storage) {
 	t.Helper()
-	diff(t, read(t, s), content{
-		Hard: hard(3, 0, 4), First: 5, Base: 1,
-		Entries: append(entries(5, 3, 1, 100), entries(8, 5, 3, 100)...),
+	assertContentsEqual(t, readShardContents(t, s), shardContents{
+		HardState: makeHardState(3, 0, 4), FirstIndex: 5, BaseTerm: 1,
+		Entries: append(makeEntries(5, 3, 1, 100), makeEntries(8, 5, 3, 100)...),
 	})
 	for _, c := range []struct {
 		lo, hi, max uint64
@@ -195,15 +195,15 @@ func testFilled(t *testing.T, s *Storage) {
 	}
 }
 
-func TestConfStateAndSnapshotter(t *testing.T) {
-	l := open(t, testConfig(vfstest.New(1)))
+func TestStorage_ConfStateAndSnapshotFunc(t *testing.T) {
+	l := mustOpen(t, testConfig(vfstest.New(1)))
 	defer l.Close()
-	s := l.Shard(7)
+	s := l.ShardStorage(7)
 	s.SetConfState(&raftpb.ConfState{Voters: []uint64{1, 2}})
 	if _, cs, _ := s.InitialState(); !slices.Equal(cs.Voters, []uint64{1, 2}) {
 		t.Errorf("conf state: %v", cs)
 	}
-	s.SetSnapshotter(func() (*raftpb.Snapshot, error) {
+	s.SetSnapshotFunc(func() (*raftpb.Snapshot, error) {
 		s.FirstIndex() // no lock is held
 		return &raftpb.Snapshot{Data: []byte("x")}, nil
 	})
@@ -212,131 +212,131 @@ func TestConfStateAndSnapshotter(t *testing.T) {
 	}
 }
 
-func TestSnapshotResetsTheLog(t *testing.T) {
+func TestLog_SnapshotDropsAllEntries(t *testing.T) {
 	cfg := testConfig(vfstest.New(1))
-	l := open(t, cfg)
-	stop := run(t, l)
-	must(t, submit(l, Write{Shard: 7, Entries: entries(1, 10, 1, 50), HardState: hard(1, 1, 1)},
+	l := mustOpen(t, cfg)
+	stop := startLog(t, l)
+	must(t, submitAndWait(l, Write{Shard: 7, Entries: makeEntries(1, 10, 1, 50), HardState: makeHardState(1, 1, 1)},
 		Write{Shard: 7, Snapshot: &raftpb.SnapshotMetadata{Index: new(uint64(100)), Term: new(uint64(6))},
-			Entries: entries(99, 4, 6, 5), HardState: hard(6, 0, 100)}))
-	want := content{Hard: hard(6, 0, 100), First: 101, Base: 6, Entries: entries(101, 2, 6, 5)}
-	diff(t, read(t, l.Shard(7)), want)
+			Entries: makeEntries(99, 4, 6, 5), HardState: makeHardState(6, 0, 100)}))
+	want := shardContents{HardState: makeHardState(6, 0, 100), FirstIndex: 101, BaseTerm: 6, Entries: makeEntries(101, 2, 6, 5)}
+	assertContentsEqual(t, readShardContents(t, l.ShardStorage(7)), want)
 	stop()
-	l = open(t, cfg)
-	diff(t, read(t, l.Shard(7)), want)
+	l = mustOpen(t, cfg)
+	assertContentsEqual(t, readShardContents(t, l.ShardStorage(7)), want)
 	must(t, l.Close())
 }
 
-func TestForget(t *testing.T) {
+func TestLog_DeleteShard(t *testing.T) {
 	cfg := testConfig(vfstest.New(1))
-	l := open(t, cfg)
-	stop := run(t, l)
-	must(t, submit(l, Write{Shard: 7, Entries: entries(1, 10, 1, 50), HardState: hard(1, 1, 1)}, Write{Shard: 8, HardState: hard(2, 0, 0)}))
-	l.Forget(7)
-	must(t, submit(l, Write{Shard: 7, Forget: true}))
-	diff(t, read(t, l.Shard(7)), content{First: 1})
-	must(t, submit(l, Write{Shard: 7, Forget: true, Entries: entries(1, 1, 4, 9)}))
+	l := mustOpen(t, cfg)
+	stop := startLog(t, l)
+	must(t, submitAndWait(l, Write{Shard: 7, Entries: makeEntries(1, 10, 1, 50), HardState: makeHardState(1, 1, 1)}, Write{Shard: 8, HardState: makeHardState(2, 0, 0)}))
+	l.DeleteShard(7)
+	must(t, submitAndWait(l, Write{Shard: 7, DeleteShard: true}))
+	assertContentsEqual(t, readShardContents(t, l.ShardStorage(7)), shardContents{FirstIndex: 1})
+	must(t, submitAndWait(l, Write{Shard: 7, DeleteShard: true, Entries: makeEntries(1, 1, 4, 9)}))
 	stop()
-	l = open(t, cfg)
-	diff(t, read(t, l.Shard(7)), content{First: 1, Entries: entries(1, 1, 4, 9)})
-	stop = run(t, l)
-	must(t, submit(l, Write{Shard: 7, Forget: true}))
+	l = mustOpen(t, cfg)
+	assertContentsEqual(t, readShardContents(t, l.ShardStorage(7)), shardContents{FirstIndex: 1, Entries: makeEntries(1, 1, 4, 9)})
+	stop = startLog(t, l)
+	must(t, submitAndWait(l, Write{Shard: 7, DeleteShard: true}))
 	stop()
-	l = open(t, cfg)
+	l = mustOpen(t, cfg)
 	if got := l.Shards(); !slices.Equal(got, []ident.ShardID{8}) {
 		t.Errorf("shards %v", got)
 	}
 	must(t, l.Close())
 }
 
-// TestInvalidWrite guards that a write that does not fit is refused alone and whole.
-func TestInvalidWrite(t *testing.T) {
-	l := open(t, testConfig(vfstest.New(1)))
-	stop := run(t, l)
+// TestLog_RejectsInvalidWrite guards that a write that does not fit is refused alone and whole.
+func TestLog_RejectsInvalidWrite(t *testing.T) {
+	l := mustOpen(t, testConfig(vfstest.New(1)))
+	stop := startLog(t, l)
 	defer stop()
-	gap := entries(1, 3, 1, 5)
+	gap := makeEntries(1, 3, 1, 5)
 	gap[2].Index = new(uint64(4))
 	for _, w := range []Write{
-		{Shard: 0, HardState: hard(1, 1, 0)},
-		{Shard: 7, Entries: entries(2, 1, 1, 5)},
+		{Shard: 0, HardState: makeHardState(1, 1, 0)},
+		{Shard: 7, Entries: makeEntries(2, 1, 1, 5)},
 		{Shard: 7, Entries: gap},
-		{Shard: 7, Entries: entries(0, 2, 1, 5)},
+		{Shard: 7, Entries: makeEntries(0, 2, 1, 5)},
 	} {
-		if err := submit(l, w); !errors.Is(err, ErrInvalid) {
+		if err := submitAndWait(l, w); !errors.Is(err, ErrInvalidWrite) {
 			t.Errorf("%v: %v", w, err)
 		}
 	}
-	if err := l.Compact(7, 1); !errors.Is(err, ErrInvalid) {
+	if err := l.Compact(7, 1); !errors.Is(err, ErrInvalidWrite) {
 		t.Errorf("compact beyond the end: %v", err)
 	}
-	must(t, submit(l, Write{Shard: 7, Entries: entries(1, 2, 1, 5)}))
-	diff(t, read(t, l.Shard(7)), content{First: 1, Entries: entries(1, 2, 1, 5)})
+	must(t, submitAndWait(l, Write{Shard: 7, Entries: makeEntries(1, 2, 1, 5)}))
+	assertContentsEqual(t, readShardContents(t, l.ShardStorage(7)), shardContents{FirstIndex: 1, Entries: makeEntries(1, 2, 1, 5)})
 }
 
-// TestOneSyncPerBatch guards the floor: one write and one sync for a commit of any
+// TestLog_SyncsOncePerBatch guards the floor: one write and one sync for a commit of any
 // number of shards, none for a commit index.
-func TestOneSyncPerBatch(t *testing.T) {
+func TestLog_SyncsOncePerBatch(t *testing.T) {
 	d := vfstest.New(1)
 	cfg := testConfig(d)
 	cfg.SegmentBytes = 1 << 20
-	l := open(t, cfg)
+	l := mustOpen(t, cfg)
 	before := d.Stats()
 	var ws []Write
 	for shard := range ident.ShardID(16) {
-		ws = append(ws, Write{Shard: shard + 1, Entries: entries(1, 1, 1, 256), HardState: hard(1, 1, 0)})
+		ws = append(ws, Write{Shard: shard + 1, Entries: makeEntries(1, 1, 1, 256), HardState: makeHardState(1, 1, 0)})
 	}
 	for _, w := range ws {
 		l.Submit(w)
 	}
-	stop := run(t, l)
-	must(t, submit(l, Write{Shard: 1, HardState: hard(1, 1, 1)}))
+	stop := startLog(t, l)
+	must(t, submitAndWait(l, Write{Shard: 1, HardState: makeHardState(1, 1, 1)}))
 	after := d.Stats()
-	if after.Syncs-before.Syncs != 1 || after.Writes-before.Writes != 1 || after.Bytes-before.Bytes != 2*page {
+	if after.Syncs-before.Syncs != 1 || after.Writes-before.Writes != 1 || after.BytesWritten-before.BytesWritten != 2*pageSize {
 		t.Errorf("16 shards in one batch: %+v, before %+v", after, before)
 	}
 	stop()
-	l = open(t, cfg)
-	if h, _, _ := l.Shard(1).InitialState(); h.GetCommit() != 1 {
+	l = mustOpen(t, cfg)
+	if h, _, _ := l.ShardStorage(1).InitialState(); h.GetCommit() != 1 {
 		t.Errorf("commit index after a clean stop: %v", h)
 	}
 	must(t, l.Close())
 }
 
-func TestSetCommitted(t *testing.T) {
-	l := open(t, testConfig(vfstest.New(1)))
-	stop := run(t, l)
+func TestStorage_RaiseCommitIndex(t *testing.T) {
+	l := mustOpen(t, testConfig(vfstest.New(1)))
+	stop := startLog(t, l)
 	defer stop()
-	must(t, submit(l, Write{Shard: 7, Entries: entries(1, 5, 1, 5), HardState: hard(1, 1, 2)}))
+	must(t, submitAndWait(l, Write{Shard: 7, Entries: makeEntries(1, 5, 1, 5), HardState: makeHardState(1, 1, 2)}))
 	for set, want := range []uint64{2, 2, 2, 3, 4, 5, 5, 5} {
-		l.Shard(7).SetCommitted(uint64(set))
-		if h, _, _ := l.Shard(7).InitialState(); h.GetCommit() != want {
+		l.ShardStorage(7).RaiseCommitIndex(uint64(set))
+		if h, _, _ := l.ShardStorage(7).InitialState(); h.GetCommit() != want {
 			t.Errorf("set %d: commit %d, want %d", set, h.GetCommit(), want)
 		}
 	}
 }
 
-func TestStopped(t *testing.T) {
-	l := open(t, testConfig(vfstest.New(1)))
-	stop := run(t, l)
+func TestLog_RejectsWritesAfterStop(t *testing.T) {
+	l := mustOpen(t, testConfig(vfstest.New(1)))
+	stop := startLog(t, l)
 	stop()
-	if err := submit(l, Write{Shard: 7, HardState: hard(1, 1, 1)}); !errors.Is(err, ErrStopped) {
+	if err := submitAndWait(l, Write{Shard: 7, HardState: makeHardState(1, 1, 1)}); !errors.Is(err, ErrStopped) {
 		t.Errorf("write to a stopped log: %v", err)
 	}
 }
 
-func TestConfig(t *testing.T) {
-	for _, c := range []Config{{}, {Dir: "x", SegmentBytes: 5000}, {Dir: "x", SegmentBytes: page}} {
+func TestOpen_ValidatesConfigAndUsesOSFiles(t *testing.T) {
+	for _, c := range []Config{{}, {Dir: "x", SegmentBytes: 5000}, {Dir: "x", SegmentBytes: pageSize}} {
 		if _, err := Open(c); err == nil {
 			t.Errorf("%+v: opened", c)
 		}
 	}
 	cfg := testConfig(vfs.OS{})
 	cfg.Dir = t.TempDir() + "/a/b"
-	l := open(t, cfg)
-	stop := run(t, l)
-	must(t, submit(l, Write{Shard: 7, Entries: entries(1, 500, 1, 100)}))
+	l := mustOpen(t, cfg)
+	stop := startLog(t, l)
+	must(t, submitAndWait(l, Write{Shard: 7, Entries: makeEntries(1, 500, 1, 100)}))
 	stop()
-	l = open(t, cfg)
-	diff(t, read(t, l.Shard(7)), content{First: 1, Entries: entries(1, 500, 1, 100)})
+	l = mustOpen(t, cfg)
+	assertContentsEqual(t, readShardContents(t, l.ShardStorage(7)), shardContents{FirstIndex: 1, Entries: makeEntries(1, 500, 1, 100)})
 	must(t, l.Close())
 }

@@ -11,36 +11,36 @@ import (
 	"redhen/provision/wire"
 )
 
-func testBatch() ([]byte, header) {
-	h := header{id: 0x0102030405060708, seq: 3, pos: 2 * page, synced: position{3, 2 * page}, prev: 77}
-	var b batch
+func encodeSampleBatch() ([]byte, batchHeader) {
+	h := batchHeader{segmentID: 0x0102030405060708, segmentSeq: 3, offset: 2 * pageSize, syncedPos: logPosition{3, 2 * pageSize}, prevCRC: 77}
+	var b batchBuilder
 	b.reset()
-	b.add(record{Kind: kindEntry, Shard: 9, Index: 5, Term: 2, Data: []byte("hello")})
-	b.add(record{Kind: kindState, Shard: 9, Term: 2, Vote: 1, Commit: 4})
+	b.addRecord(record{Kind: kindEntry, Shard: 9, Index: 5, Term: 2, Data: []byte("hello")})
+	b.addRecord(record{Kind: kindHardState, Shard: 9, Term: 2, Vote: 1, Commit: 4})
 	b.seal(h)
 	return b.buf, h
 }
 
-// TestGolden fixes the format: a log of an older version must stay readable.
-func TestGolden(t *testing.T) {
-	b, _ := testBatch()
+// TestBatch_MatchesGoldenEncoding fixes the format: a log of an older version must stay readable.
+func TestBatch_MatchesGoldenEncoding(t *testing.T) {
+	b, _ := encodeSampleBatch()
 	const want = "72684c31" + "c658603c" + "0807060504030201" + "0300000000000000" + "00200000" + "2b000000" +
 		"0300000000000000" + "00200000" + "4d000000" + "00000000000000000000000000000000"
-	if got := hex.EncodeToString(b[:headerSize]); got != want {
+	if got := hex.EncodeToString(b[:batchHeaderSize]); got != want {
 		t.Errorf("header\n%s, want\n%s", got, want)
 	}
-	if got, want := hex.EncodeToString(b[headerSize+recordHead:][:17]), "a5010102090305040206"+"4568656c6c6f"; got[:len(want)] != want {
+	if got, want := hex.EncodeToString(b[batchHeaderSize+recordHeaderSize:][:17]), "a5010102090305040206"+"4568656c6c6f"; got[:len(want)] != want {
 		t.Errorf("record\n%s, want\n%s", got, want)
 	}
-	if len(b) != page {
+	if len(b) != pageSize {
 		t.Errorf("%d bytes", len(b))
 	}
 }
 
-func TestBatchRoundTrip(t *testing.T) {
-	b, want := testBatch()
-	h, crc, ok := parseHeader(b)
-	want.size = h.size
+func TestBatch_RoundTrip(t *testing.T) {
+	b, want := encodeSampleBatch()
+	h, crc, ok := parseBatchHeader(b)
+	want.payloadSize = h.payloadSize
 	if !ok || h != want {
 		t.Fatalf("header %+v, want %+v", h, want)
 	}
@@ -49,15 +49,15 @@ func TestBatchRoundTrip(t *testing.T) {
 		t.Fatalf("records %+v", recs)
 	}
 	for _, r := range recs {
-		at := int64(r.off) - h.pos
-		if _, got, ok := checkRecord(b[at:at+int64(r.size)], r.prev); !ok || r.off == recs[1].off && got != end {
-			t.Errorf("record at %d does not verify alone", r.off)
+		at := int64(r.offset) - h.offset
+		if _, got, ok := verifyRecord(b[at:at+int64(r.size)], r.prevCRC); !ok || r.offset == recs[1].offset && got != end {
+			t.Errorf("record at %d does not verify alone", r.offset)
 		}
 	}
 }
 
-func TestDecodeRefuses(t *testing.T) {
-	for _, r := range []record{{}, {Kind: 8}, {Kind: kindEntry, Type: 3}, {Kind: kindSegment, End: 5}, {Kind: kindSegment, End: -page}} {
+func TestDecodeRecord_RejectsInvalidRecords(t *testing.T) {
+	for _, r := range []record{{}, {Kind: 8}, {Kind: kindEntry, EntryType: 3}, {Kind: kindSegmentRef, SegmentEnd: 5}, {Kind: kindSegmentRef, SegmentEnd: -pageSize}} {
 		if _, err := decodeRecord(wire.MustMarshal(r)); err == nil {
 			t.Errorf("%+v: accepted", r)
 		}
@@ -66,7 +66,7 @@ func TestDecodeRefuses(t *testing.T) {
 
 func FuzzRecord(f *testing.F) {
 	f.Add(wire.MustMarshal(record{Kind: kindEntry, Shard: 9, Index: 5, Term: 2, Data: []byte("hello")}))
-	f.Add(wire.MustMarshal(record{Kind: kindSegment, Seq: 1, ID: 2, End: page}))
+	f.Add(wire.MustMarshal(record{Kind: kindSegmentRef, SegmentSeq: 1, SegmentID: 2, SegmentEnd: pageSize}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := decodeRecord(b)
 		if err != nil {
@@ -81,9 +81,9 @@ func FuzzRecord(f *testing.F) {
 
 // FuzzBatch changes a batch anywhere: it may only be read as it was written.
 func FuzzBatch(f *testing.F) {
-	whole, _ := testBatch()
-	f.Add(whole, uint64(0))
-	f.Add(whole[:100], uint64(1))
+	intact, _ := encodeSampleBatch()
+	f.Add(intact, uint64(0))
+	f.Add(intact[:100], uint64(1))
 	f.Fuzz(func(t *testing.T, b []byte, seed uint64) {
 		for range seed % 4 {
 			rng := rand.New(rand.NewPCG(seed, 0))
@@ -92,7 +92,7 @@ func FuzzBatch(f *testing.F) {
 				b[rng.IntN(len(b))] ^= 1 << rng.IntN(8)
 			}
 		}
-		h, crc, ok := parseHeader(b)
+		h, crc, ok := parseBatchHeader(b)
 		if !ok {
 			return
 		}
@@ -100,12 +100,12 @@ func FuzzBatch(f *testing.F) {
 		if !ok {
 			return
 		}
-		size := int64(headerSize)
+		size := int64(batchHeaderSize)
 		for _, r := range recs {
 			size += int64(r.size)
 		}
-		if size != headerSize+h.size || size > int64(len(b)) {
-			t.Errorf("%d bytes of records in a batch of %d", size, h.size)
+		if size != batchHeaderSize+h.payloadSize || size > int64(len(b)) {
+			t.Errorf("%d bytes of records in a batch of %d", size, h.payloadSize)
 		}
 	})
 }

@@ -13,83 +13,83 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// TestFailureStopsForEver guards that a failed write or sync is never tried again: the disk is not touched any more,
+// TestRun_StopsPermanentlyAfterIOError guards that a failed write or sync is never tried again: the disk is not touched any more,
 // everybody is told the cause, and only Open helps.
-func TestFailureStopsForEver(t *testing.T) {
+func TestRun_StopsPermanentlyAfterIOError(t *testing.T) {
 	for n, failure := range []error{syscall.EIO, syscall.ENOSPC} {
 		d := vfstest.New(1)
 		cfg := testConfig(d)
-		l := open(t, cfg)
+		l := mustOpen(t, cfg)
 		ended := make(chan error, 1)
 		go func() { ended <- l.Run(t.Context()) }()
-		must(t, submit(l, Write{Shard: 1, Entries: entries(1, 1, 1, 9)}))
+		must(t, submitAndWait(l, Write{Shard: 1, Entries: makeEntries(1, 1, 1, 9)}))
 		d.FailAt(1+n, failure) // the write, the sync
-		err := submit(l, Write{Shard: 1, Entries: entries(2, 1, 1, 9)})
-		if !errors.Is(err, ErrStopped) || !errors.Is(err, failure) || vfs.ErrFull(err) != (failure == syscall.ENOSPC) {
+		err := submitAndWait(l, Write{Shard: 1, Entries: makeEntries(2, 1, 1, 9)})
+		if !errors.Is(err, ErrStopped) || !errors.Is(err, failure) || vfs.IsDiskFull(err) != (failure == syscall.ENOSPC) {
 			t.Errorf("%v: %v", failure, err)
 		}
 		if err := <-ended; !errors.Is(err, failure) {
 			t.Errorf("run: %v", err)
 		}
-		before := d.Operations()
-		if err := submit(l, Write{Shard: 2, Entries: entries(1, 1, 1, 9)}); !errors.Is(err, failure) {
+		before := d.OperationCount()
+		if err := submitAndWait(l, Write{Shard: 2, Entries: makeEntries(1, 1, 1, 9)}); !errors.Is(err, failure) {
 			t.Errorf("later write: %v", err)
 		}
-		if last, _ := l.Shard(1).LastIndex(); last != 1 || d.Operations() != before {
-			t.Errorf("last index %d, %d operations after the failure", last, d.Operations()-before)
+		if last, _ := l.ShardStorage(1).LastIndex(); last != 1 || d.OperationCount() != before {
+			t.Errorf("last index %d, %d operations after the failure", last, d.OperationCount()-before)
 		}
-		l = open(t, cfg)
+		l = mustOpen(t, cfg)
 		must(t, l.Close())
 	}
 }
 
-// TestCloseAnswersTheQueue guards that no write waits for ever.
-func TestCloseAnswersTheQueue(t *testing.T) {
-	l := open(t, testConfig(vfstest.New(1)))
+// TestClose_FailsQueuedWrites guards that no write waits for ever.
+func TestClose_FailsQueuedWrites(t *testing.T) {
+	l := mustOpen(t, testConfig(vfstest.New(1)))
 	var got error
-	l.Submit(Write{Shard: 1, HardState: hard(1, 1, 0), Done: func(err error) { got = err }})
+	l.Submit(Write{Shard: 1, HardState: makeHardState(1, 1, 0), Done: func(err error) { got = err }})
 	must(t, l.Close())
 	if !errors.Is(got, ErrStopped) {
 		t.Errorf("queued write: %v", got)
 	}
 }
 
-// TestCleanStopWritesTheQueue guards that what was submitted before the end is durable.
-func TestCleanStopWritesTheQueue(t *testing.T) {
+// TestRun_FlushesQueueOnCleanStop guards that what was submitted before the end is durable.
+func TestRun_FlushesQueueOnCleanStop(t *testing.T) {
 	cfg := testConfig(vfstest.New(1))
-	l := open(t, cfg)
+	l := mustOpen(t, cfg)
 	var got error = errors.New("not answered")
-	l.Submit(Write{Shard: 1, Entries: entries(1, 3, 1, 9), Done: func(err error) { got = err }})
+	l.Submit(Write{Shard: 1, Entries: makeEntries(1, 3, 1, 9), Done: func(err error) { got = err }})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	must(t, l.Run(ctx))
 	must(t, got)
-	l = open(t, cfg)
-	diff(t, read(t, l.Shard(1)), content{First: 1, Entries: entries(1, 3, 1, 9)})
+	l = mustOpen(t, cfg)
+	assertContentsEqual(t, readShardContents(t, l.ShardStorage(1)), shardContents{FirstIndex: 1, Entries: makeEntries(1, 3, 1, 9)})
 	must(t, l.Close())
 }
 
-// TestConcurrent lets shards write, read, compact and forget at once, over many rotations.
-func TestConcurrent(t *testing.T) {
+// TestLog_ConcurrentShards lets shards write, read, compact and forget at once, over many rotations.
+func TestLog_ConcurrentShards(t *testing.T) {
 	cfg := testConfig(vfstest.New(1))
-	l := open(t, cfg)
-	stop := run(t, l)
+	l := mustOpen(t, cfg)
+	stop := startLog(t, l)
 	var wg sync.WaitGroup
 	for id := ident.ShardID(1); id <= 8; id++ {
-		wg.Go(func() { one(t, l, id) })
+		wg.Go(func() { exerciseShard(t, l, id) })
 	}
 	wg.Wait()
-	want := adopt(t, l)
+	want := modelFromLog(t, l)
 	stop()
-	l = open(t, cfg)
-	must(t, want.same(l))
+	l = mustOpen(t, cfg)
+	must(t, want.checkMatches(l))
 	must(t, l.Close())
 }
 
-func one(t *testing.T, l *Log, id ident.ShardID) {
-	s := l.Shard(id)
+func exerciseShard(t *testing.T, l *Log, id ident.ShardID) {
+	s := l.ShardStorage(id)
 	for i := uint64(1); i < 150; i++ {
-		if err := submit(l, Write{Shard: id, Entries: entries(i, 2, i, 100), HardState: hard(i, 0, i)}); err != nil {
+		if err := submitAndWait(l, Write{Shard: id, Entries: makeEntries(i, 2, i, 100), HardState: makeHardState(i, 0, i)}); err != nil {
 			t.Errorf("shard %v: %v", id, err)
 			return
 		}
@@ -107,21 +107,21 @@ func one(t *testing.T, l *Log, id ident.ShardID) {
 		}
 	}
 	if id == 8 {
-		l.Forget(id) // later writes of the shard come after it
-		if err := submit(l, Write{Shard: id, Entries: entries(1, 1, 1, 1)}); err != nil {
+		l.DeleteShard(id) // later writes of the shard come after it
+		if err := submitAndWait(l, Write{Shard: id, Entries: makeEntries(1, 1, 1, 1)}); err != nil {
 			t.Errorf("after forget: %v", err)
 		}
 	}
 }
 
-// TestOrderOfAnswers guards that writes are answered in the order in which they were submitted.
-func TestOrderOfAnswers(t *testing.T) {
-	l := open(t, testConfig(vfstest.New(1)))
+// TestLog_CompletesWritesInOrder guards that writes are answered in the order in which they were submitted.
+func TestLog_CompletesWritesInOrder(t *testing.T) {
+	l := mustOpen(t, testConfig(vfstest.New(1)))
 	var got []int
 	for i := range 100 {
-		l.Submit(Write{Shard: ident.ShardID(1 + i%3), Entries: entries(1+uint64(i/3), 1, 1, 2000), Done: func(error) { got = append(got, i) }})
+		l.Submit(Write{Shard: ident.ShardID(1 + i%3), Entries: makeEntries(1+uint64(i/3), 1, 1, 2000), Done: func(error) { got = append(got, i) }})
 	}
-	stop := run(t, l)
+	stop := startLog(t, l)
 	stop()
 	if len(got) != 100 || !slices.IsSorted(got) {
 		t.Errorf("answers %v", got)

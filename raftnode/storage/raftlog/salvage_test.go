@@ -10,8 +10,8 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-// missing counts the entries that a log has and Salvage does not return.
-func missing(t *testing.T, d *vfstest.Disk, m model) (n int) {
+// countUnsalvagedEntries counts the entries that a log has and Salvage does not return.
+func countUnsalvagedEntries(t *testing.T, d *vfstest.Disk, m logModel) (n int) {
 	t.Helper()
 	got, err := Salvage(testConfig(d))
 	must(t, err)
@@ -31,20 +31,20 @@ func missing(t *testing.T, d *vfstest.Disk, m model) (n int) {
 }
 
 // Of a log all can be read, and of a damaged one all but what stands in the bad batch.
-func TestSalvage(t *testing.T) {
-	for seed := range seeds(4) {
-		d, w := damagedDisk(t, seed, true)
-		if n := missing(t, d, w.want); n > 0 {
+func TestSalvage_RecoversReadableEntries(t *testing.T) {
+	for seed := range seedCount(4) {
+		d, w := newMultiSegmentDisk(t, seed, true)
+		if n := countUnsalvagedEntries(t, d, w.ackedModel); n > 0 {
 			t.Fatalf("seed %d: %d entries are missing of a log that is whole", seed, n)
 		}
 		lost, all := 0, 0
-		for _, s := range w.want {
+		for _, s := range w.ackedModel {
 			all += len(s.entries)
 		}
-		for _, p := range needed(t, d) {
+		for _, p := range neededBatchRanges(t, d) {
 			c := d.Clone(1)
-			must(t, c.Flip("state/raftlog/"+p.file, p.from+headerSize+recordHead, 3))
-			n := missing(t, c, w.want)
+			must(t, c.FlipBit("state/raftlog/"+p.file, p.startOffset+batchHeaderSize+recordHeaderSize, 3))
+			n := countUnsalvagedEntries(t, c, w.ackedModel)
 			if lost += n; n == all {
 				t.Errorf("seed %d: %+v costs everything", seed, p)
 			}

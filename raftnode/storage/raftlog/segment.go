@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	suffix    = statedir.DotSegment
-	maxSpares = 3 // more are removed
+	segmentFileSuffix = statedir.SuffixLogSegment
+	maxSpareSegments  = 3 // more are removed
 )
 
 // segment is one file: in use when it has a sequence number.
@@ -28,46 +28,46 @@ type segment struct {
 	seq  uint64
 	id   segmentID
 
-	end   int64  // where the next batch begins
-	chain uint32 // what the next batch's CRC continues
-	live  int64  // bytes of live entries; guarded by Log.mu
+	endOffset int64  // where the next batch begins
+	lastCRC   uint32 // what the next batch's CRC continues
+	liveBytes int64  // bytes of live entries; guarded by Log.mu
 }
 
-func (l *Log) path(name string) string { return path.Join(l.cfg.Dir, name) }
+func (l *Log) segmentPath(name string) string { return path.Join(l.cfg.Dir, name) }
 
-// fresh takes a spare file, or makes one, and gives it a new life. Nothing of it
+// allocateSegment takes a spare file, or makes one, and gives it a new life. Nothing of it
 // is on disk until a batch is written.
-func (l *Log) fresh() (*segment, error) {
-	if len(l.spare) == 0 {
-		if err := l.addSpare(); err != nil {
-			return nil, asNoRoom(err)
+func (l *Log) allocateSegment() (*segment, error) {
+	if len(l.spareSegments) == 0 {
+		if err := l.createSpareSegment(); err != nil {
+			return nil, wrapDiskFull(err)
 		}
 	}
 	// One that was never used goes first: each start reads such a file whole, for it looks like one whose head has rotted.
-	at := max(0, slices.IndexFunc(l.spare, func(s *segment) bool { return s.seq == 0 }))
-	s := l.spare[at]
-	if err := l.fit(s); err != nil {
-		return nil, asNoRoom(err)
+	at := max(0, slices.IndexFunc(l.spareSegments, func(s *segment) bool { return s.seq == 0 }))
+	s := l.spareSegments[at]
+	if err := l.resizeSpare(s); err != nil {
+		return nil, wrapDiskFull(err)
 	}
 	var id [8]byte
 	if _, err := io.ReadFull(l.cfg.Rand, id[:]); err != nil {
 		return nil, fmt.Errorf("draw a segment's ID: %w", err)
 	}
-	l.spare = slices.Delete(l.spare, at, at+1)
-	l.seq++
-	s.seq, s.id, s.end = l.seq, segmentID(binary.LittleEndian.Uint64(id[:])), 0
-	s.chain = s.id.chain()
+	l.spareSegments = slices.Delete(l.spareSegments, at, at+1)
+	l.maxSegmentSeq++
+	s.seq, s.id, s.endOffset = l.maxSegmentSeq, segmentID(binary.LittleEndian.Uint64(id[:])), 0
+	s.lastCRC = s.id.initialCRC()
 	return s, nil
 }
 
-// fit makes a spare file as large as a segment: one that a crash left short is
+// resizeSpare makes a spare file as large as a segment: one that a crash left short is
 // filled, one that held a large batch is cut.
-func (l *Log) fit(s *segment) (err error) {
+func (l *Log) resizeSpare(s *segment) (err error) {
 	switch want := l.cfg.SegmentBytes; {
 	case s.size > want:
 		err = s.file.Truncate(want)
 	case s.size < want:
-		err = fill(s.file, want)
+		err = fillZeros(s.file, want)
 	default:
 		return nil
 	}
@@ -81,10 +81,10 @@ func (l *Log) fit(s *segment) (err error) {
 	return nil
 }
 
-// fill writes zeros: room that is merely reserved would cost metadata at its first use.
-func fill(f vfs.File, size int64) error { return fillFrom(f, 0, size) }
+// fillZeros writes zeros: room that is merely reserved would cost metadata at its first use.
+func fillZeros(f vfs.File, size int64) error { return fillZerosFrom(f, 0, size) }
 
-func fillFrom(f vfs.File, from, size int64) error {
+func fillZerosFrom(f vfs.File, from, size int64) error {
 	zeros := make([]byte, min(size-from, 1<<20))
 	for off := from; off < size; off += int64(len(zeros)) {
 		if _, err := f.WriteAt(zeros[:min(int64(len(zeros)), size-off)], off); err != nil {
@@ -94,18 +94,18 @@ func fillFrom(f vfs.File, from, size int64) error {
 	return nil
 }
 
-// grow makes sure that a batch fits that is larger than a segment, so that no write
+// growSegment makes sure that a batch fits that is larger than a segment, so that no write
 // finds the disk full half-way.
-func (l *Log) grow(s *segment, size int64) error {
+func (l *Log) growSegment(s *segment, size int64) error {
 	if size <= s.size {
 		return nil
 	}
-	err := fillFrom(s.file, s.size, size)
+	err := fillZerosFrom(s.file, s.size, size)
 	if err == nil {
 		err = s.file.Sync()
 	}
-	if vfs.ErrFull(err) {
-		return asNoRoom(errors.Join(err, s.file.Truncate(s.size)))
+	if vfs.IsDiskFull(err) {
+		return wrapDiskFull(errors.Join(err, s.file.Truncate(s.size)))
 	}
 	if err == nil {
 		s.size = size
@@ -113,86 +113,86 @@ func (l *Log) grow(s *segment, size int64) error {
 	return err
 }
 
-// asNoRoom marks the error of a full disk as one before which nothing was touched.
-func asNoRoom(err error) error {
-	if vfs.ErrFull(err) {
-		return noRoom{err}
+// wrapDiskFull marks the error of a full disk as one before which nothing was touched.
+func wrapDiskFull(err error) error {
+	if vfs.IsDiskFull(err) {
+		return diskFullError{err}
 	}
 	return err
 }
 
-// room returns an error of a full disk where it is known to have none for a segment.
-func (l *Log) room() error {
-	if l.cfg.Room == nil {
+// checkFreeSpace returns an error of a full disk where it is known to have none for a segment.
+func (l *Log) checkFreeSpace() error {
+	if l.cfg.FreeSpace == nil {
 		return nil
 	}
-	if free, err := l.cfg.Room(); err == nil && free < l.cfg.SegmentBytes {
+	if free, err := l.cfg.FreeSpace(); err == nil && free < l.cfg.SegmentBytes {
 		return fmt.Errorf("%d bytes free: %w", free, syscall.ENOSPC)
 	}
 	return nil
 }
 
-// addSpare creates a file of zeros. When the disk is full it leaves none behind.
-func (l *Log) addSpare() error {
-	if err := l.room(); err != nil {
+// createSpareSegment creates a file of zeros. When the disk is full it leaves none behind.
+func (l *Log) createSpareSegment() error {
+	if err := l.checkFreeSpace(); err != nil {
 		return fmt.Errorf("create raft log segment: %w", err)
 	}
-	l.names++
-	name := fmt.Sprintf("%08d%s", l.names, suffix)
-	f, err := l.cfg.FS.OpenFile(l.path(name), os.O_RDWR|os.O_CREATE|os.O_EXCL)
+	l.maxFileNumber++
+	name := fmt.Sprintf("%08d%s", l.maxFileNumber, segmentFileSuffix)
+	f, err := l.cfg.FS.OpenFile(l.segmentPath(name), os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
 		return fmt.Errorf("create raft log segment: %w", err)
 	}
 	s := &segment{name: name, file: f}
-	if err = l.fit(s); err == nil {
+	if err = l.resizeSpare(s); err == nil {
 		err = l.cfg.FS.SyncDir(l.cfg.Dir)
 	}
 	if err != nil {
-		return errors.Join(err, f.Close(), l.cfg.FS.Remove(l.path(name)))
+		return errors.Join(err, f.Close(), l.cfg.FS.Remove(l.segmentPath(name)))
 	}
-	l.spare = append(l.spare, s)
+	l.spareSegments = append(l.spareSegments, s)
 	return nil
 }
 
-// keepSpares makes sure of n spare files, as far as the disk has room, and
+// maintainSpareSegments makes sure of n spare files, as far as the disk has room, and
 // removes what is far too many.
-func (l *Log) keepSpares(n int) error {
-	for len(l.spare) < n {
-		if err := l.addSpare(); vfs.ErrFull(err) {
+func (l *Log) maintainSpareSegments(n int) error {
+	for len(l.spareSegments) < n {
+		if err := l.createSpareSegment(); vfs.IsDiskFull(err) {
 			l.cfg.Logger.Warn("no room for a spare raft log segment", "err", err)
 			break
 		} else if err != nil {
 			return err
 		}
 	}
-	for len(l.spare) > maxSpares {
-		s := l.spare[len(l.spare)-1]
-		l.spare = l.spare[:len(l.spare)-1]
-		if err := errors.Join(s.file.Close(), l.cfg.FS.Remove(l.path(s.name))); err != nil {
+	for len(l.spareSegments) > maxSpareSegments {
+		s := l.spareSegments[len(l.spareSegments)-1]
+		l.spareSegments = l.spareSegments[:len(l.spareSegments)-1]
+		if err := errors.Join(s.file.Close(), l.cfg.FS.Remove(l.segmentPath(s.name))); err != nil {
 			return fmt.Errorf("remove raft log segment: %w", err)
 		}
 	}
 	return nil
 }
 
-// openFiles opens all segment files as spares, in order of their names.
-func (l *Log) openFiles() error {
+// openSegmentFiles opens all segment files as spares, in order of their names.
+func (l *Log) openSegmentFiles() error {
 	names, err := l.cfg.FS.ReadDir(l.cfg.Dir)
 	if err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		var n int
-		if _, err := fmt.Sscanf(name, "%d", &n); err != nil || !strings.HasSuffix(name, suffix) {
+		if _, err := fmt.Sscanf(name, "%d", &n); err != nil || !strings.HasSuffix(name, segmentFileSuffix) {
 			continue
 		}
-		l.names = max(l.names, n)
-		f, err := l.cfg.FS.OpenFile(l.path(name), os.O_RDWR)
+		l.maxFileNumber = max(l.maxFileNumber, n)
+		f, err := l.cfg.FS.OpenFile(l.segmentPath(name), os.O_RDWR)
 		if err != nil {
 			return err
 		}
 		s := &segment{name: name, file: f}
-		l.spare = append(l.spare, s)
+		l.spareSegments = append(l.spareSegments, s)
 		if s.size, err = f.Size(); err != nil {
 			return err
 		}

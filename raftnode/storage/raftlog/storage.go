@@ -20,61 +20,61 @@ type Storage struct {
 	shard ident.ShardID
 
 	// Guarded by log.mu.
-	exists      bool
-	hard        hardState
-	base        uint64 // index before the first entry
-	baseTerm    uint64
-	slots       []slot // of base+1, base+2, …
-	cached      int    // that many last slots have their entry
-	cachedBytes int
-	conf        *raftpb.ConfState
-	snapshotter func() (*raftpb.Snapshot, error)
+	hasData      bool
+	hardState    hardState
+	baseIndex    uint64 // index before the first entry
+	baseTerm     uint64
+	slots        []entrySlot // of base+1, base+2, …
+	cachedCount  int         // that many last slots have their entry
+	cachedBytes  int
+	confState    *raftpb.ConfState
+	snapshotFunc func() (*raftpb.Snapshot, error)
 }
 
 var _ raft.Storage = (*Storage)(nil)
 
 type hardState struct{ term, vote, commit uint64 }
 
-// slot is where one entry is.
-type slot struct {
-	seg   *segment
-	entry *raftpb.Entry // nil when only on disk
-	term  uint64
-	where
+// entrySlot is where one entry is.
+type entrySlot struct {
+	segment     *segment
+	cachedEntry *raftpb.Entry // nil when only on disk
+	term        uint64
+	recordLocation
 }
 
 // SetConfState sets what InitialState returns; the state machine knows it, the log does not.
 func (s *Storage) SetConfState(cs *raftpb.ConfState) {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	s.conf = proto.Clone(cs).(*raftpb.ConfState)
+	s.confState = proto.Clone(cs).(*raftpb.ConfState)
 }
 
-// SetSnapshotter sets what makes snapshots. It is called without a lock held.
-func (s *Storage) SetSnapshotter(fn func() (*raftpb.Snapshot, error)) {
+// SetSnapshotFunc sets what makes snapshots. It is called without a lock held.
+func (s *Storage) SetSnapshotFunc(fn func() (*raftpb.Snapshot, error)) {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	s.snapshotter = fn
+	s.snapshotFunc = fn
 }
 
-// SetCommitted raises the commit index that InitialState returns, at most to the last
+// RaiseCommitIndex raises the commit index that InitialState returns, at most to the last
 // entry. What the state machine has applied durably was committed, but the log may not know: see Submit. Call it before raft
 // starts, or raft panics when its Config.Applied is larger.
-func (s *Storage) SetCommitted(index uint64) {
+func (s *Storage) RaiseCommitIndex(index uint64) {
 	s.log.mu.Lock()
 	defer s.log.mu.Unlock()
-	s.hard.commit = max(s.hard.commit, min(index, s.last()))
+	s.hardState.commit = max(s.hardState.commit, min(index, s.lastIndexLocked()))
 }
 
 // InitialState returns the durable hard state, nil when there is none, and what SetConfState set.
 func (s *Storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
-	conf := raftpb.EnsureConfState(proto.Clone(s.conf).(*raftpb.ConfState))
-	if s.hard == (hardState{}) {
+	conf := raftpb.EnsureConfState(proto.Clone(s.confState).(*raftpb.ConfState))
+	if s.hardState == (hardState{}) {
 		return nil, conf, nil
 	}
-	h := s.hard
+	h := s.hardState
 	// mutant: lose the vote on restart
 	return &raftpb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}, conf, nil
 }
@@ -83,14 +83,14 @@ func (s *Storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 func (s *Storage) FirstIndex() (uint64, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
-	return s.base + 1, nil
+	return s.baseIndex + 1, nil
 }
 
 // LastIndex returns the index of the last durable entry, or the one before FirstIndex.
 func (s *Storage) LastIndex() (uint64, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
-	return s.last(), nil
+	return s.lastIndexLocked(), nil
 }
 
 // Term returns the term of the entry at i, also of the one before FirstIndex.
@@ -98,12 +98,12 @@ func (s *Storage) Term(i uint64) (uint64, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
 	switch {
-	case i < s.base:
+	case i < s.baseIndex:
 		return 0, raft.ErrCompacted
-	case i > s.last():
+	case i > s.lastIndexLocked():
 		return 0, raft.ErrUnavailable
 	}
-	return s.term(i), nil
+	return s.termLocked(i), nil
 }
 
 // Entries returns the entries in [lo, hi), at least one and then as many as
@@ -112,15 +112,15 @@ func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	s.log.mu.RLock()
 	defer s.log.mu.RUnlock()
 	switch {
-	case lo <= s.base:
+	case lo <= s.baseIndex:
 		return nil, raft.ErrCompacted
-	case lo >= hi || hi > s.last()+1:
+	case lo >= hi || hi > s.lastIndexLocked()+1:
 		return nil, raft.ErrUnavailable
 	}
 	var entries []*raftpb.Entry
 	var size uint64
-	for i := range s.slots[lo-s.base-1 : hi-s.base-1] {
-		e, err := s.read(lo + uint64(i))
+	for i := range s.slots[lo-s.baseIndex-1 : hi-s.baseIndex-1] {
+		e, err := s.readEntry(lo + uint64(i))
 		if err != nil {
 			return nil, err
 		}
@@ -132,10 +132,10 @@ func (s *Storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	return entries, nil
 }
 
-// Snapshot asks what SetSnapshotter set, and is temporarily unavailable without.
+// Snapshot asks what SetSnapshotFunc set, and is temporarily unavailable without.
 func (s *Storage) Snapshot() (*raftpb.Snapshot, error) {
 	s.log.mu.RLock()
-	fn := s.snapshotter
+	fn := s.snapshotFunc
 	s.log.mu.RUnlock()
 	if fn == nil {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
@@ -143,120 +143,120 @@ func (s *Storage) Snapshot() (*raftpb.Snapshot, error) {
 	return fn()
 }
 
-func (s *Storage) last() uint64 { return s.base + uint64(len(s.slots)) }
+func (s *Storage) lastIndexLocked() uint64 { return s.baseIndex + uint64(len(s.slots)) }
 
-func (s *Storage) term(i uint64) uint64 {
-	if i == s.base {
+func (s *Storage) termLocked(i uint64) uint64 {
+	if i == s.baseIndex {
 		return s.baseTerm
 	}
-	return s.slots[i-s.base-1].term
+	return s.slots[i-s.baseIndex-1].term
 }
 
-// read returns the entry at i, which exists; log.mu is held.
-func (s *Storage) read(i uint64) (*raftpb.Entry, error) {
-	at := s.slots[i-s.base-1]
-	if at.entry != nil {
-		return at.entry, nil
+// readEntry returns the entry at i, which exists; log.mu is held.
+func (s *Storage) readEntry(i uint64) (*raftpb.Entry, error) {
+	slot := s.slots[i-s.baseIndex-1]
+	if slot.cachedEntry != nil {
+		return slot.cachedEntry, nil
 	}
-	raw := make([]byte, at.size)
-	if _, err := at.seg.file.ReadAt(raw, int64(at.off)); err != nil {
+	raw := make([]byte, slot.size)
+	if _, err := slot.segment.file.ReadAt(raw, int64(slot.offset)); err != nil {
 		return nil, fmt.Errorf("read entry %d of shard %v: %w", i, s.shard, err)
 	}
-	body, _, ok := checkRecord(raw, at.prev)
+	body, _, ok := verifyRecord(raw, slot.prevCRC)
 	r, err := decodeRecord(body)
-	if !ok || err != nil || r.Shard != s.shard || r.Index != i || r.Term != at.term {
-		return nil, &DamagedError{File: at.seg.name, Offset: int64(at.off), Shards: []ident.ShardID{s.shard}}
+	if !ok || err != nil || r.Shard != s.shard || r.Index != i || r.Term != slot.term {
+		return nil, &DamagedError{File: slot.segment.name, Offset: int64(slot.offset), Shards: []ident.ShardID{s.shard}}
 	}
-	return r.entry(), nil
+	return r.toRaftEntry(), nil
 }
 
-var errGap = errors.New("entries leave a gap")
+var errEntryGap = errors.New("entries leave a gap")
 
-// apply does what a record says; log.mu is held. For an entry, at is its place.
-func (s *Storage) apply(r *record, at slot) error {
-	s.exists = true
+// applyRecord does what a record says; log.mu is held. For an entry, at is its place.
+func (s *Storage) applyRecord(r *record, slot entrySlot) error {
+	s.hasData = true
 	switch r.Kind {
 	case kindEntry:
-		if r.Index <= s.base {
+		if r.Index <= s.baseIndex {
 			return nil // compacted meanwhile
 		}
-		if r.Index > s.last()+1 {
-			return errGap
+		if r.Index > s.lastIndexLocked()+1 {
+			return errEntryGap
 		}
-		s.truncate(r.Index)
-		s.push(at)
-	case kindState:
-		s.hard = hardState{r.Term, r.Vote, r.Commit}
+		s.truncateFrom(r.Index)
+		s.appendSlot(slot)
+	case kindHardState:
+		s.hardState = hardState{r.Term, r.Vote, r.Commit}
 	case kindSnapshot:
-		s.truncate(s.base + 1)
-		s.base, s.baseTerm = r.Index, r.Term
-	case kindForget:
-		s.truncate(s.base + 1)
-		s.forget()
+		s.truncateFrom(s.baseIndex + 1)
+		s.baseIndex, s.baseTerm = r.Index, r.Term
+	case kindDeleteShard:
+		s.truncateFrom(s.baseIndex + 1)
+		s.reset()
 	}
 	return nil
 }
 
-// forget makes the storage that of a shard of which the log has nothing. Which log and
+// reset makes the storage that of a shard of which the log has nothing. Which log and
 // shard it is of stays: that is read without the lock.
-func (s *Storage) forget() {
-	s.exists, s.hard, s.base, s.baseTerm = false, hardState{}, 0, 0
-	s.slots, s.cached, s.cachedBytes = nil, 0, 0
-	s.conf, s.snapshotter = nil, nil
+func (s *Storage) reset() {
+	s.hasData, s.hardState, s.baseIndex, s.baseTerm = false, hardState{}, 0, 0
+	s.slots, s.cachedCount, s.cachedBytes = nil, 0, 0
+	s.confState, s.snapshotFunc = nil, nil
 }
 
-func (s *Storage) push(at slot) {
-	at.seg.live += int64(at.size)
-	if at.entry == nil {
-		s.uncache(s.cached) // the cached ones are always the last ones
-		s.slots = append(s.slots, at)
+func (s *Storage) appendSlot(slot entrySlot) {
+	slot.segment.liveBytes += int64(slot.size)
+	if slot.cachedEntry == nil {
+		s.evictCachedEntries(s.cachedCount) // the cached ones are always the last ones
+		s.slots = append(s.slots, slot)
 		return
 	}
-	s.slots = append(s.slots, at)
-	s.cached++
-	s.cachedBytes += int(at.size)
+	s.slots = append(s.slots, slot)
+	s.cachedCount++
+	s.cachedBytes += int(slot.size)
 	for s.cachedBytes > s.log.cfg.CacheBytes {
-		s.uncache(1)
+		s.evictCachedEntries(1)
 	}
 }
 
-// uncache drops the n oldest entries in memory.
-func (s *Storage) uncache(n int) {
+// evictCachedEntries drops the n oldest entries in memory.
+func (s *Storage) evictCachedEntries(n int) {
 	for range n {
-		at := &s.slots[len(s.slots)-s.cached]
-		s.cachedBytes -= int(at.size)
-		at.entry = nil
-		s.cached--
+		slot := &s.slots[len(s.slots)-s.cachedCount]
+		s.cachedBytes -= int(slot.size)
+		slot.cachedEntry = nil
+		s.cachedCount--
 	}
 }
 
-// truncate drops the entries from index on.
-func (s *Storage) truncate(index uint64) {
-	for s.last() >= index && len(s.slots) > 0 {
-		at := &s.slots[len(s.slots)-1]
-		at.seg.live -= int64(at.size)
-		if at.entry != nil {
-			s.cached--
-			s.cachedBytes -= int(at.size)
+// truncateFrom drops the entries from index on.
+func (s *Storage) truncateFrom(index uint64) {
+	for s.lastIndexLocked() >= index && len(s.slots) > 0 {
+		slot := &s.slots[len(s.slots)-1]
+		slot.segment.liveBytes -= int64(slot.size)
+		if slot.cachedEntry != nil {
+			s.cachedCount--
+			s.cachedBytes -= int(slot.size)
 		}
-		*at = slot{}
+		*slot = entrySlot{}
 		s.slots = s.slots[:len(s.slots)-1]
 	}
 }
 
-// compact drops the entries up to index.
-func (s *Storage) compact(index uint64) {
-	if index <= s.base {
+// compactThrough drops the entries up to index.
+func (s *Storage) compactThrough(index uint64) {
+	if index <= s.baseIndex {
 		return
 	}
-	n := int(index - s.base)
-	s.baseTerm = s.term(index)
-	if keep := len(s.slots) - n; s.cached > keep {
-		s.uncache(s.cached - keep)
+	n := int(index - s.baseIndex)
+	s.baseTerm = s.termLocked(index)
+	if keep := len(s.slots) - n; s.cachedCount > keep {
+		s.evictCachedEntries(s.cachedCount - keep)
 	}
-	for _, at := range s.slots[:n] {
-		at.seg.live -= int64(at.size)
+	for _, slot := range s.slots[:n] {
+		slot.segment.liveBytes -= int64(slot.size)
 	}
-	s.base = index
+	s.baseIndex = index
 	s.slots = slices.Clone(s.slots[n:])
 }

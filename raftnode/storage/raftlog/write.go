@@ -14,370 +14,370 @@ import (
 	"redhen/provision/ident"
 )
 
-// op is a record that waits to take effect.
-type op struct {
+// stagedRecord is a record that waits to take effect.
+type stagedRecord struct {
 	record
-	entry *raftpb.Entry
-	n     int // its number in the batch
+	entry       *raftpb.Entry
+	recordIndex int // its number in the batch
 }
 
-// view is a shard's log as it will be after the batch that is being built.
-type view struct {
-	base, last uint64
-	hard       hardState
+// stagedShardState is a shard's log as it will be after the batch that is being built.
+type stagedShardState struct {
+	baseIndex, lastIndex uint64
+	hardState            hardState
 }
 
-// retryFull is how often is looked whether a full disk has room again.
-const retryFull = time.Second
+// diskFullRetryInterval is how often is looked whether a full disk has room again.
+const diskFullRetryInterval = time.Second
 
-// noRoom is why a batch was not begun: the disk has no room for a segment. Nothing
+// diskFullError is why a batch was not begun: the disk has no room for a segment. Nothing
 // was touched, and the batch may be tried again.
-type noRoom struct{ error }
+type diskFullError struct{ error }
 
 // Unwrap returns the disk's error.
-func (e noRoom) Unwrap() error { return e.error }
+func (e diskFullError) Unwrap() error { return e.error }
 
-// drain commits until nothing is queued.
-func (l *Log) drain(ctx context.Context) error {
+// drainQueue commits until nothing is queued.
+func (l *Log) drainQueue(ctx context.Context) error {
 	for {
-		ws := l.take()
+		ws := l.dequeueWrites()
 		if len(ws) == 0 {
 			return nil
 		}
-		if err := l.commitInRoom(ctx, ws); err != nil {
+		if err := l.commitBatchWithRetry(ctx, ws); err != nil {
 			return err
 		}
 	}
 }
 
-// commitInRoom commits, and waits before it as long as the disk is full. When ctx
+// commitBatchWithRetry commits, and waits before it as long as the disk is full. When ctx
 // ends meanwhile, the writes are answered as those of a log that stops.
-func (l *Log) commitInRoom(ctx context.Context, ws []Write) error {
-	defer l.full.Store(false)
+func (l *Log) commitBatchWithRetry(ctx context.Context, ws []Write) error {
+	defer l.diskFull.Store(false)
 	for {
-		err := l.commit(ws)
-		full, is := errors.AsType[noRoom](err)
+		err := l.commitBatch(ws)
+		full, isFull := errors.AsType[diskFullError](err)
 		switch {
-		case is && ctx.Err() == nil:
-		case is:
-			answer(ws, full.error)
+		case isFull && ctx.Err() == nil:
+		case isFull:
+			failWrites(ws, full.error)
 			return full.error
 		default:
-			if l.full.Load() && err == nil {
+			if l.diskFull.Load() && err == nil {
 				l.cfg.Logger.Info("raft log goes on: there is room again")
 			}
 			return err
 		}
-		if !l.full.Swap(true) {
+		if !l.diskFull.Swap(true) {
 			l.cfg.Logger.Warn("raft log waits for room", "err", err)
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(retryFull):
+		case <-time.After(diskFullRetryInterval):
 		}
 	}
 }
 
-// answer tells writes that the log stops.
-func answer(ws []Write, err error) {
+// failWrites tells writes that the log stops.
+func failWrites(ws []Write, err error) {
 	for _, w := range ws {
-		w.done(fmt.Errorf("%w: %w", ErrStopped, err))
+		w.reportResult(fmt.Errorf("%w: %w", ErrStopped, err))
 	}
 }
 
-// take takes the writes of the next batch: one, and more while they are small.
-func (l *Log) take() []Write {
-	l.qmu.Lock()
-	defer l.qmu.Unlock()
+// dequeueWrites takes the writes of the next batch: one, and more while they are small.
+func (l *Log) dequeueWrites() []Write {
+	l.queueMu.Lock()
+	defer l.queueMu.Unlock()
 	n, size := 0, 0
-	for n < len(l.queue) && size < batchBytes {
-		for _, e := range l.queue[n].Entries {
-			size += len(e.GetData()) + headerSize
+	for n < len(l.writeQueue) && size < targetBatchBytes {
+		for _, e := range l.writeQueue[n].Entries {
+			size += len(e.GetData()) + batchHeaderSize
 		}
 		n++
 	}
-	ws := slices.Clone(l.queue[:n])
-	clear(l.queue[:n])
-	if l.queue = l.queue[n:]; len(l.queue) == 0 {
-		l.queue = nil
+	ws := slices.Clone(l.writeQueue[:n])
+	clear(l.writeQueue[:n])
+	if l.writeQueue = l.writeQueue[n:]; len(l.writeQueue) == 0 {
+		l.writeQueue = nil
 	}
 	return ws
 }
 
-// commit makes the writes durable with one write and one sync, then visible, then
-// answers them. An error means that the log stops; but for noRoom, which answers nobody.
-func (l *Log) commit(ws []Write) error {
-	l.buf.reset()
-	ops, errs, must := l.stage(ws)
-	if must {
-		if err := l.append(); err != nil {
-			if _, full := errors.AsType[noRoom](err); full {
+// commitBatch makes the writes durable with one write and one sync, then visible, then
+// answers them. An error means that the log stops; but for diskFullError, which answers nobody.
+func (l *Log) commitBatch(ws []Write) error {
+	l.pendingBatch.reset()
+	staged, errs, mustSync := l.stageWrites(ws)
+	if mustSync {
+		if err := l.appendPendingBatch(); err != nil {
+			if _, full := errors.AsType[diskFullError](err); full {
 				return err
 			}
 			err = fmt.Errorf("write raft log: %w", err)
-			answer(ws, err)
+			failWrites(ws, err)
 			return err
 		}
 	}
-	l.publish(ops, must)
+	l.applyStagedRecords(staged, mustSync)
 	for i, w := range ws {
-		w.done(errs[i])
+		w.reportResult(errs[i])
 	}
 	return nil
 }
 
-// stage puts the records of all valid writes into l.buf. must says that they have to be synced.
-func (l *Log) stage(ws []Write) (ops []op, errs []error, must bool) {
+// stageWrites puts the records of all valid writes into l.buf. must says that they have to be synced.
+func (l *Log) stageWrites(ws []Write) (staged []stagedRecord, errs []error, mustSync bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	for _, id := range slices.Sorted(maps.Keys(l.dirty)) {
-		l.buf.add(l.shards[id].hard.record(id)) // in force already
+	for _, id := range slices.Sorted(maps.Keys(l.unsyncedHardStates)) {
+		l.pendingBatch.addRecord(l.shards[id].hardState.toRecord(id)) // in force already
 	}
-	views := map[ident.ShardID]view{}
+	states := map[ident.ShardID]stagedShardState{}
 	errs = make([]error, len(ws))
 	for i, w := range ws {
-		v, ok := views[w.Shard]
+		v, ok := states[w.Shard]
 		if s := l.shards[w.Shard]; !ok && s != nil {
-			v = view{s.base, s.last(), s.hard}
+			v = stagedShardState{s.baseIndex, s.lastIndexLocked(), s.hardState}
 		}
-		before := v.hard
-		add, err := v.add(w)
+		before := v.hardState
+		records, err := v.addWrite(w)
 		if err != nil {
 			errs[i] = fmt.Errorf("shard %v: %w", w.Shard, err)
 			continue
 		}
-		views[w.Shard] = v
-		for _, o := range add {
-			o.n = l.buf.add(o.record)
-			ops = append(ops, o)
+		states[w.Shard] = v
+		for _, o := range records {
+			o.recordIndex = l.pendingBatch.addRecord(o.record)
+			staged = append(staged, o)
 		}
-		must = must || w.Forget || w.Snapshot != nil || len(w.Entries) > 0 ||
-			v.hard.term != before.term || v.hard.vote != before.vote
+		mustSync = mustSync || w.DeleteShard || w.Snapshot != nil || len(w.Entries) > 0 ||
+			v.hardState.term != before.term || v.hardState.vote != before.vote
 	}
-	return ops, errs, must
+	return staged, errs, mustSync
 }
 
-func (h hardState) record(id ident.ShardID) record {
-	return record{Kind: kindState, Shard: id, Term: h.term, Vote: h.vote, Commit: h.commit}
+func (h hardState) toRecord(id ident.ShardID) record {
+	return record{Kind: kindHardState, Shard: id, Term: h.term, Vote: h.vote, Commit: h.commit}
 }
 
-// add checks that w continues the view, and returns its records.
-func (v *view) add(w Write) ([]op, error) {
+// addWrite checks that w continues the view, and returns its records.
+func (v *stagedShardState) addWrite(w Write) ([]stagedRecord, error) {
 	if w.Shard == 0 {
-		return nil, fmt.Errorf("%w: no shard", ErrInvalid)
+		return nil, fmt.Errorf("%w: no shard", ErrInvalidWrite)
 	}
-	var ops []op
-	if w.Forget {
-		*v = view{}
-		ops = append(ops, op{record: record{Kind: kindForget, Shard: w.Shard}})
+	var staged []stagedRecord
+	if w.DeleteShard {
+		*v = stagedShardState{}
+		staged = append(staged, stagedRecord{record: record{Kind: kindDeleteShard, Shard: w.Shard}})
 	}
 	if m := w.Snapshot; m != nil {
-		v.base, v.last = m.GetIndex(), m.GetIndex()
-		ops = append(ops, op{record: record{Kind: kindSnapshot, Shard: w.Shard, Index: m.GetIndex(), Term: m.GetTerm()}})
+		v.baseIndex, v.lastIndex = m.GetIndex(), m.GetIndex()
+		staged = append(staged, stagedRecord{record: record{Kind: kindSnapshot, Shard: w.Shard, Index: m.GetIndex(), Term: m.GetTerm()}})
 	}
 	size := 0
 	for i, e := range w.Entries {
-		size += len(e.GetData()) + headerSize
+		size += len(e.GetData()) + batchHeaderSize
 		switch {
-		case i > 0 && e.GetIndex() != w.Entries[i-1].GetIndex()+1, e.GetIndex() > v.last+1:
-			return nil, fmt.Errorf("%w: entry %d after %d", ErrInvalid, e.GetIndex(), v.last)
+		case i > 0 && e.GetIndex() != w.Entries[i-1].GetIndex()+1, e.GetIndex() > v.lastIndex+1:
+			return nil, fmt.Errorf("%w: entry %d after %d", ErrInvalidWrite, e.GetIndex(), v.lastIndex)
 		case e.GetIndex() == 0 || size > MaxWriteBytes:
-			return nil, fmt.Errorf("%w: entry %d, %d bytes", ErrInvalid, e.GetIndex(), size)
-		case e.GetIndex() <= v.base:
+			return nil, fmt.Errorf("%w: entry %d, %d bytes", ErrInvalidWrite, e.GetIndex(), size)
+		case e.GetIndex() <= v.baseIndex:
 			continue // in the snapshot already
 		}
-		v.last = e.GetIndex()
-		ops = append(ops, op{record: entryRecord(kindEntry, w.Shard, e), entry: e})
+		v.lastIndex = e.GetIndex()
+		staged = append(staged, stagedRecord{record: newEntryRecord(kindEntry, w.Shard, e), entry: e})
 	}
 	if h := w.HardState; h != nil {
-		v.hard = hardState{h.GetTerm(), h.GetVote(), h.GetCommit()}
-		ops = append(ops, op{record: v.hard.record(w.Shard)})
+		v.hardState = hardState{h.GetTerm(), h.GetVote(), h.GetCommit()}
+		staged = append(staged, stagedRecord{record: v.hardState.toRecord(w.Shard)})
 	}
-	return ops, nil
+	return staged, nil
 }
 
-// publish lets the operations take effect. Those of a batch that was not synced
+// applyStagedRecords lets the operations take effect. Those of a batch that was not synced
 // are hard states that the next one takes along.
-func (l *Log) publish(ops []op, synced bool) {
+func (l *Log) applyStagedRecords(staged []stagedRecord, synced bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if synced {
-		clear(l.dirty)
+		clear(l.unsyncedHardStates)
 	}
-	for _, o := range ops {
+	for _, o := range staged {
 		if !synced {
-			l.dirty[o.Shard] = true
+			l.unsyncedHardStates[o.Shard] = true
 		}
-		at := slot{seg: l.cur, entry: o.entry, term: o.Term}
+		slot := entrySlot{segment: l.activeSegment, cachedEntry: o.entry, term: o.Term}
 		if o.entry != nil {
-			at.where = l.buf.starts[o.n]
+			slot.recordLocation = l.pendingBatch.locations[o.recordIndex]
 		}
-		if err := l.storage(o.Shard).apply(&o.record, at); err != nil {
+		if err := l.shardStorageLocked(o.Shard).applyRecord(&o.record, slot); err != nil {
 			panic(fmt.Sprintf("shard %v index %d: %v", o.Shard, o.Index, err)) // stage has checked
 		}
 	}
 }
 
-// append writes and syncs l.buf behind the newest batch, in a fresh segment when there is no room. A batch that
+// appendPendingBatch writes and syncs l.buf behind the newest batch, in a fresh segment when there is no room. A batch that
 // is larger than a segment makes its file larger.
-func (l *Log) append() error {
-	if l.cur.end+l.buf.bytes() > l.cur.size {
-		if l.cur.end > l.begun { // else it is fresh: the batch alone is too large
-			if err := l.rotate(position{l.cur.seq, l.cur.end}); err != nil {
+func (l *Log) appendPendingBatch() error {
+	if l.activeSegment.endOffset+l.pendingBatch.paddedSize() > l.activeSegment.size {
+		if l.activeSegment.endOffset > l.checkpointEnd { // else it is fresh: the batch alone is too large
+			if err := l.rotate(logPosition{l.activeSegment.seq, l.activeSegment.endOffset}); err != nil {
 				return err
 			}
 		}
-		if err := l.grow(l.cur, l.cur.end+l.buf.bytes()); err != nil {
+		if err := l.growSegment(l.activeSegment, l.activeSegment.endOffset+l.pendingBatch.paddedSize()); err != nil {
 			return err
 		}
 	}
-	l.stated = false
-	return l.put(l.cur, &l.buf, position{l.cur.seq, l.cur.end})
+	l.syncMarkerWritten = false
+	return l.writeAndSyncBatch(l.activeSegment, &l.pendingBatch, logPosition{l.activeSegment.seq, l.activeSegment.endOffset})
 }
 
-// put writes a batch to the end of a segment and syncs it. synced is what it states.
-func (l *Log) put(s *segment, b *batch, synced position) error {
-	chain := b.seal(header{id: s.id, seq: s.seq, pos: s.end, synced: synced, prev: s.chain})
-	if _, err := s.file.WriteAt(b.buf, s.end); err != nil {
+// writeAndSyncBatch writes a batch to the end of a segment and syncs it. synced is what it states.
+func (l *Log) writeAndSyncBatch(s *segment, b *batchBuilder, synced logPosition) error {
+	crc := b.seal(batchHeader{segmentID: s.id, segmentSeq: s.seq, offset: s.endOffset, syncedPos: synced, prevCRC: s.lastCRC})
+	if _, err := s.file.WriteAt(b.buf, s.endOffset); err != nil {
 		return err
 	}
 	// mutant: skip the fsync of the log
 	if err := s.file.Sync(); err != nil {
 		return err
 	}
-	s.end, s.chain = s.end+int64(len(b.buf)), chain
-	s.size = max(s.size, s.end)
+	s.endOffset, s.lastCRC = s.endOffset+int64(len(b.buf)), crc
+	s.size = max(s.size, s.endOffset)
 	return nil
 }
 
-// state writes a last batch, so that the one before is stated synced.
-func (l *Log) state() error {
-	if l.stated && len(l.dirty) == 0 {
+// writeSyncMarker writes a last batch, so that the one before is stated synced.
+func (l *Log) writeSyncMarker() error {
+	if l.syncMarkerWritten && len(l.unsyncedHardStates) == 0 {
 		return nil
 	}
-	l.buf.reset()
-	l.stage(nil)
-	if err := l.append(); err != nil {
+	l.pendingBatch.reset()
+	l.stageWrites(nil)
+	if err := l.appendPendingBatch(); err != nil {
 		return fmt.Errorf("close raft log: %w", err)
 	}
-	l.publish(nil, true)
-	l.stated = true
+	l.applyStagedRecords(nil, true)
+	l.syncMarkerWritten = true
 	return nil
 }
 
-// carry is an entry that a checkpoint copies.
-type carry struct {
-	store *Storage
-	index uint64
-	from  slot
-	n     int
+// carriedEntry is an entry that a checkpoint copies.
+type carriedEntry struct {
+	storage     *Storage
+	index       uint64
+	oldSlot     entrySlot
+	recordIndex int
 }
 
 // rotate goes on in a fresh segment: it writes the checkpoint, syncs it, and only
 // then counts the segments that it does not list as spare. What is in the newest
 // segment behind the position known synced is carried.
-func (l *Log) rotate(synced position) error {
-	proven := int64(0)
-	if l.cur != nil && l.cur.seq == synced.seq {
-		proven = synced.off
+func (l *Log) rotate(synced logPosition) error {
+	syncedEnd := int64(0)
+	if l.activeSegment != nil && l.activeSegment.seq == synced.segmentSeq {
+		syncedEnd = synced.offset
 	}
-	next, err := l.fresh()
+	next, err := l.allocateSegment()
 	if err != nil {
 		return err
 	}
-	var b batch
+	var b batchBuilder
 	b.reset()
-	carried, listed, err := l.checkpoint(&b, proven)
+	carried, listed, err := l.buildCheckpoint(&b, syncedEnd)
 	if err != nil {
 		return err
 	}
-	if err := l.put(next, &b, synced); err != nil {
+	if err := l.writeAndSyncBatch(next, &b, synced); err != nil {
 		return err
 	}
-	l.adopt(next, carried, listed, b.starts)
+	l.activateSegment(next, carried, listed, b.locations)
 	l.cfg.Logger.Debug("raft log goes on in a fresh segment", "segment", next.seq, "carried", len(carried), "listed", len(listed))
-	return l.keepSpares(2)
+	return l.maintainSpareSegments(2)
 }
 
-// adopt makes next the newest segment after its checkpoint was synced.
-func (l *Log) adopt(next *segment, carried []carry, listed map[*segment]bool, starts []where) {
+// activateSegment makes next the newest segment after its checkpoint was synced.
+func (l *Log) activateSegment(next *segment, carried []carriedEntry, listed map[*segment]bool, locations []recordLocation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, c := range carried {
-		s := c.store
-		if c.index <= s.base {
+		s := c.storage
+		if c.index <= s.baseIndex {
 			continue // compacted meanwhile
 		}
-		at := &s.slots[c.index-s.base-1]
-		at.seg.live -= int64(at.size)
-		at.seg, at.where = next, starts[c.n]
-		next.live += int64(at.size)
-		if at.entry != nil {
-			s.cachedBytes += int(at.size) - int(c.from.size)
+		slot := &s.slots[c.index-s.baseIndex-1]
+		slot.segment.liveBytes -= int64(slot.size)
+		slot.segment, slot.recordLocation = next, locations[c.recordIndex]
+		next.liveBytes += int64(slot.size)
+		if slot.cachedEntry != nil {
+			s.cachedBytes += int(slot.size) - int(c.oldSlot.size)
 		}
 	}
-	if l.cur != nil {
-		l.old = append(l.old, l.cur)
+	if l.activeSegment != nil {
+		l.retainedSegments = append(l.retainedSegments, l.activeSegment)
 	}
-	keep := l.old[:0:0]
-	for _, s := range l.old {
+	keep := l.retainedSegments[:0:0]
+	for _, s := range l.retainedSegments {
 		if listed[s] {
 			keep = append(keep, s)
 		} else {
-			l.spare = append(l.spare, s)
+			l.spareSegments = append(l.spareSegments, s)
 		}
 	}
-	l.old, l.cur, l.begun = keep, next, next.end
-	slices.SortFunc(l.spare, func(a, b *segment) int { return cmp.Compare(a.name, b.name) })
-	clear(l.dirty) // the checkpoint has all hard states
+	l.retainedSegments, l.activeSegment, l.checkpointEnd = keep, next, next.endOffset
+	slices.SortFunc(l.spareSegments, func(a, b *segment) int { return cmp.Compare(a.name, b.name) })
+	clear(l.unsyncedHardStates) // the checkpoint has all hard states
 }
 
-// checkpoint builds the first batch of a segment. It returns what it carries, and the segments it lists.
-func (l *Log) checkpoint(b *batch, proven int64) ([]carry, map[*segment]bool, error) {
+// buildCheckpoint builds the first batch of a segment. It returns what it carries, and the segments it lists.
+func (l *Log) buildCheckpoint(b *batchBuilder, syncedEnd int64) ([]carriedEntry, map[*segment]bool, error) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	listed := l.choose(proven)
+	listed := l.chooseRetainedSegments(syncedEnd)
 	for _, s := range slices.SortedFunc(maps.Keys(listed), func(a, b *segment) int { return cmp.Compare(a.seq, b.seq) }) {
-		end := s.end
-		if s == l.cur {
-			end = proven
+		end := s.endOffset
+		if s == l.activeSegment {
+			end = syncedEnd
 		}
-		b.add(record{Kind: kindSegment, Seq: s.seq, ID: s.id, End: end})
+		b.addRecord(record{Kind: kindSegmentRef, SegmentSeq: s.seq, SegmentID: s.id, SegmentEnd: end})
 	}
-	var carried []carry
-	for _, id := range l.known() {
+	var carried []carriedEntry
+	for _, id := range l.shardIDsLocked() {
 		s := l.shards[id]
-		b.add(record{Kind: kindShard, Shard: id, Index: s.base, Term: s.baseTerm, Last: s.last()})
-		b.add(s.hard.record(id))
-		for i, at := range s.slots {
-			if listed[at.seg] && (at.seg != l.cur || int64(at.off) < proven) {
+		b.addRecord(record{Kind: kindShardRange, Shard: id, Index: s.baseIndex, Term: s.baseTerm, LastIndex: s.lastIndexLocked()})
+		b.addRecord(s.hardState.toRecord(id))
+		for i, slot := range s.slots {
+			if listed[slot.segment] && (slot.segment != l.activeSegment || int64(slot.offset) < syncedEnd) {
 				continue
 			}
-			index := s.base + 1 + uint64(i)
-			e, err := s.read(index)
+			index := s.baseIndex + 1 + uint64(i)
+			e, err := s.readEntry(index)
 			if err != nil {
 				return nil, nil, err
 			}
-			carried = append(carried, carry{s, index, at, b.add(entryRecord(kindMoved, id, e))})
+			carried = append(carried, carriedEntry{s, index, slot, b.addRecord(newEntryRecord(kindCarriedEntry, id, e))})
 		}
 	}
 	return carried, listed, nil
 }
 
-// choose returns the segments whose live entries stay where they are: all but those
+// chooseRetainedSegments returns the segments whose live entries stay where they are: all but those
 // with the fewest, together at most a quarter of a segment.
-func (l *Log) choose(proven int64) map[*segment]bool {
+func (l *Log) chooseRetainedSegments(syncedEnd int64) map[*segment]bool {
 	listed := map[*segment]bool{}
-	candidates := slices.Clone(l.old)
-	if l.cur != nil {
-		candidates = append(candidates, l.cur)
+	candidates := slices.Clone(l.retainedSegments)
+	if l.activeSegment != nil {
+		candidates = append(candidates, l.activeSegment)
 	}
 	slices.SortFunc(candidates, func(a, b *segment) int {
-		return cmp.Or(cmp.Compare(a.live, b.live), cmp.Compare(a.seq, b.seq))
+		return cmp.Or(cmp.Compare(a.liveBytes, b.liveBytes), cmp.Compare(a.seq, b.seq))
 	})
-	room := l.cfg.SegmentBytes / 4
+	carryBudget := l.cfg.SegmentBytes / 4
 	for _, s := range candidates {
-		if room -= s.live; room < 0 && s != l.evicting && (s != l.cur || proven > 0) {
+		if carryBudget -= s.liveBytes; carryBudget < 0 && s != l.evictingSegment && (s != l.activeSegment || syncedEnd > 0) {
 			listed[s] = true
 		}
 	}

@@ -15,25 +15,25 @@ import (
 )
 
 const (
-	step      = time.Minute
-	saveEvery = 10 * time.Minute           // so much is lost when the power goes
-	longest   = 100 * 365 * 24 * time.Hour // that a box may have run
+	tickInterval = time.Minute
+	saveInterval = 10 * time.Minute           // so much is lost when the power goes
+	maxUptime    = 100 * 365 * 24 * time.Hour // that a box may have run
 )
 
 // Clock tells the running time. Its methods are safe for concurrent use.
 type Clock struct {
-	path string
-	log  *slog.Logger
-	ms   atomic.Int64
+	path         string
+	log          *slog.Logger
+	uptimeMillis atomic.Int64
 }
 
 // Open takes the clock up where the file at path left it; without one, or with one
 // that is no clock, it begins at zero.
 func Open(path string, log *slog.Logger) *Clock {
 	c := &Clock{path: path, log: log}
-	b, err := atomicfile.Kept(path, 8)
-	if len(b) == 8 && binary.BigEndian.Uint64(b) <= uint64(longest.Milliseconds()) {
-		c.ms.Store(int64(binary.BigEndian.Uint64(b)))
+	b, err := atomicfile.ReadWithBackup(path, 8)
+	if len(b) == 8 && binary.BigEndian.Uint64(b) <= uint64(maxUptime.Milliseconds()) {
+		c.uptimeMillis.Store(int64(binary.BigEndian.Uint64(b)))
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("running time unreadable, begun anew", "err", err) // whatever waits for it waits longer
 	}
@@ -41,12 +41,12 @@ func Open(path string, log *slog.Logger) *Clock {
 }
 
 // Now returns the milliseconds that the box has run, in steps of a minute.
-func (c *Clock) Now() int64 { return c.ms.Load() }
+func (c *Clock) Now() int64 { return c.uptimeMillis.Load() }
 
 // Run counts until ctx ends, and returns nil. No step counts for more than two,
 // however long the machine slept.
 func (c *Clock) Run(ctx context.Context) error {
-	tick := time.NewTicker(step)
+	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
 	last, saved := time.Now(), c.Now()
 	for {
@@ -57,9 +57,9 @@ func (c *Clock) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		now := time.Now()
-		c.ms.Add(min(now.Sub(last), 2*step).Milliseconds())
+		c.uptimeMillis.Add(min(now.Sub(last), 2*tickInterval).Milliseconds())
 		last = now
-		if c.Now()-saved >= saveEvery.Milliseconds() {
+		if c.Now()-saved >= saveInterval.Milliseconds() {
 			saved = c.Now()
 			c.save()
 		}
@@ -67,7 +67,7 @@ func (c *Clock) Run(ctx context.Context) error {
 }
 
 func (c *Clock) save() {
-	if err := atomicfile.Keep(c.path, binary.BigEndian.AppendUint64(nil, uint64(c.Now()))); err != nil {
+	if err := atomicfile.WriteWithBackup(c.path, binary.BigEndian.AppendUint64(nil, uint64(c.Now()))); err != nil {
 		c.log.Warn("running time", "err", err) // some minutes are not counted
 	}
 }

@@ -10,13 +10,13 @@ import (
 	"time"
 )
 
-func open(t *testing.T, path string) *Clock {
+func openTestClock(t *testing.T, path string) *Clock {
 	t.Helper()
 	return Open(path, slog.New(slog.DiscardHandler))
 }
 
-// runFor runs the clock for a time, and ends it as a planned stop does.
-func runFor(t *testing.T, c *Clock, d time.Duration) {
+// runClockFor runs the clock for a time, and ends it as a planned stop does.
+func runClockFor(t *testing.T, c *Clock, d time.Duration) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- c.Run(ctx) }()
@@ -28,13 +28,13 @@ func runFor(t *testing.T, c *Clock, d time.Duration) {
 }
 
 // Only the time for which the box runs counts, and it is kept.
-func TestRunningTimeIsKept(t *testing.T) {
+func TestClock_PersistsUptimeAcrossRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "running")
-		runFor(t, open(t, path), time.Hour+time.Second)
+		runClockFor(t, openTestClock(t, path), time.Hour+time.Second)
 		time.Sleep(24 * time.Hour)
-		c := open(t, path)
-		runFor(t, c, 30*time.Minute+time.Second)
+		c := openTestClock(t, path)
+		runClockFor(t, c, 30*time.Minute+time.Second)
 		if got := time.Duration(c.Now()) * time.Millisecond; got != 90*time.Minute {
 			t.Errorf("got %v, want 1h30m", got)
 		}
@@ -42,15 +42,15 @@ func TestRunningTimeIsKept(t *testing.T) {
 }
 
 // When the power goes, ten minutes at most are not counted, and none too many.
-func TestAPowerCutCostsTenMinutes(t *testing.T) {
+func TestClock_PowerCutLosesAtMostTenMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "running")
 		ctx, cancel := context.WithCancel(t.Context())
-		c := open(t, path)
+		c := openTestClock(t, path)
 		done := make(chan error)
 		go func() { done <- c.Run(ctx) }()
 		time.Sleep(59*time.Minute + time.Second)
-		got := time.Duration(open(t, path).Now()) * time.Millisecond
+		got := time.Duration(openTestClock(t, path).Now()) * time.Millisecond
 		if got < 49*time.Minute || got > 59*time.Minute {
 			t.Errorf("got %v after 59 minutes", got)
 		}
@@ -60,13 +60,13 @@ func TestAPowerCutCostsTenMinutes(t *testing.T) {
 }
 
 // A file that is no clock begins anew: what waits for the clock waits longer.
-func TestNonsenseBeginsAnew(t *testing.T) {
+func TestOpen_StartsAtZeroWithInvalidFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "running")
 	for _, b := range [][]byte{nil, []byte("soon"), make([]byte, 100), {0xff, 0, 0, 0, 0, 0, 0, 0}, {0, 1, 0, 0, 0, 0, 0, 0}} {
 		if err := os.WriteFile(path, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got := open(t, path).Now(); got != 0 {
+		if got := openTestClock(t, path).Now(); got != 0 {
 			t.Errorf("%x: got %d", b, got)
 		}
 	}

@@ -5,27 +5,27 @@ import (
 	"unsafe"
 )
 
-// Labelled is a File that can bear a few bytes beside its content, also when it is open for reading only. They go with the
+// LabeledFile is a File that can bear a few bytes beside its content, also when it is open for reading only. They go with the
 // file when it is renamed. Nothing promises that they stay: a power cut, a copy or the file system may leave them out.
-type Labelled interface {
+type LabeledFile interface {
 	// Label returns them, nil when there are none.
 	Label() []byte
-	// SetLabel replaces them by 1 to MaxLabel bytes.
+	// SetLabel replaces them by 1 to MaxLabelSize bytes.
 	SetLabel([]byte) error
 }
 
-// MaxLabel is the most bytes of a label.
-const MaxLabel = 16
+// MaxLabelSize is the most bytes of a label.
+const MaxLabelSize = 16
 
-// labelName is that of the extended attribute, as the system takes it.
-const labelName = "user.redhen\x00"
+// labelXattrName is that of the extended attribute, as the system takes it.
+const labelXattrName = "user.redhen\x00"
 
-var _ Labelled = osFile{}
+var _ LabeledFile = osFile{}
 
 // Label reads an extended attribute.
 func (f osFile) Label() []byte {
-	b := make([]byte, MaxLabel)
-	n, err := f.attribute(syscall.SYS_FGETXATTR, b)
+	b := make([]byte, MaxLabelSize)
+	n, err := f.xattrSyscall(syscall.SYS_FGETXATTR, b)
 	if err != nil {
 		return nil
 	}
@@ -34,13 +34,13 @@ func (f osFile) Label() []byte {
 
 // SetLabel sets an extended attribute.
 func (f osFile) SetLabel(b []byte) error {
-	_, err := f.attribute(syscall.SYS_FSETXATTR, b)
+	_, err := f.xattrSyscall(syscall.SYS_FSETXATTR, b)
 	return err
 }
 
-// attribute is fgetxattr or fsetxattr; package syscall has them by path alone, and a path may be another file's by then.
-func (f osFile) attribute(call uintptr, value []byte) (int, error) {
-	n, _, errno := syscall.Syscall6(call, f.Fd(), uintptr(unsafe.Pointer(unsafe.StringData(labelName))),
+// xattrSyscall is fgetxattr or fsetxattr; package syscall has them by path alone, and a path may be another file's by then.
+func (f osFile) xattrSyscall(trap uintptr, value []byte) (int, error) {
+	n, _, errno := syscall.Syscall6(trap, f.Fd(), uintptr(unsafe.Pointer(unsafe.StringData(labelXattrName))),
 		uintptr(unsafe.Pointer(unsafe.SliceData(value))), uintptr(len(value)), 0, 0)
 	if errno != 0 {
 		return 0, errno

@@ -43,13 +43,13 @@ type File interface {
 	Size() (int64, error)
 }
 
-// ErrFull reports whether err says that the disk, or the quota on it, is full.
-func ErrFull(err error) bool {
+// IsDiskFull reports whether err says that the disk, or the quota on it, is full.
+func IsDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// Room returns how many bytes are free for us on the disk that holds a directory.
-func Room(dir string) (int64, error) {
+// FreeSpace returns how many bytes are free for us on the disk that holds a directory.
+func FreeSpace(dir string) (int64, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {
 		return 0, fmt.Errorf("room of %s: %w", dir, err)
@@ -135,8 +135,8 @@ func (f osFile) Size() (int64, error) {
 	return fi.Size(), nil
 }
 
-// Written returns when the file was last written, by the clock on the wall of that moment.
-func (f osFile) Written() (time.Time, error) {
+// ModTime returns when the file was last written, by the clock on the wall of that moment.
+func (f osFile) ModTime() (time.Time, error) {
 	fi, err := f.Stat()
 	if err != nil {
 		return time.Time{}, err
@@ -144,13 +144,13 @@ func (f osFile) Written() (time.Time, error) {
 	return fi.ModTime(), nil
 }
 
-// posixDontNeed is POSIX_FADV_DONTNEED of Linux.
-const posixDontNeed = 4
+// fadviseDontNeed is POSIX_FADV_DONTNEED of Linux.
+const fadviseDontNeed = 4
 
 // DropCache asks the system to forget what it holds of the file in memory, so that
 // the next read comes from the disk. What others have mapped may stay.
 func (f osFile) DropCache() error {
-	if _, _, errno := syscall.Syscall6(syscall.SYS_FADVISE64, f.Fd(), 0, 0, posixDontNeed, 0, 0); errno != 0 {
+	if _, _, errno := syscall.Syscall6(syscall.SYS_FADVISE64, f.Fd(), 0, 0, fadviseDontNeed, 0, 0); errno != 0 {
 		return errno
 	}
 	return nil

@@ -12,19 +12,19 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-func TestErrFull(t *testing.T) {
+func TestIsDiskFull(t *testing.T) {
 	for err, want := range map[error]bool{
 		nil: false, syscall.EIO: false, syscall.ENOSPC: true, syscall.EDQUOT: true,
 		fmt.Errorf("write x: %w", &fs.PathError{Op: "write", Err: syscall.ENOSPC}): true,
 	} {
-		if got := vfs.ErrFull(err); got != want {
+		if got := vfs.IsDiskFull(err); got != want {
 			t.Errorf("%v: %v, want %v", err, got, want)
 		}
 	}
 }
 
-// TestFilesAreTheKeepersAlone guards that nobody else on the machine reads what is stored.
-func TestFilesAreTheKeepersAlone(t *testing.T) {
+// TestOS_CreatesOwnerOnlyFiles guards that nobody else on the machine reads what is stored.
+func TestOS_CreatesOwnerOnlyFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a", "b")
 	var d vfs.OS
 	for range 2 { // again is no error

@@ -14,16 +14,16 @@ import (
 	"redhen/provision/testtier"
 )
 
-// HEIC writes n photos into a folder, made from so many different pictures that libheif's heif-enc
+// WriteHEICPhotos writes n photos into a folder, made from so many different pictures that libheif's heif-enc
 // encodes. No two have the same bytes.
-func HEIC(t testing.TB, dir string, n, different, width, height int) {
+func WriteHEICPhotos(t testing.TB, dir string, n, distinct, width, height int) {
 	t.Helper()
-	testtier.Tool(t, "heif-enc")
-	for first := range different {
-		b, err := encoded(t.TempDir(), picture(first, width, height))
-		for i := first; i < n && err == nil; i += different {
-			own := binary.BigEndian.AppendUint32(append(b[:len(b):len(b)], "\x00\x00\x00\x0cfree"...), uint32(i))
-			err = os.WriteFile(filepath.Join(dir, fmt.Sprintf("IMG_%d%02d%02d_120000_%d.HEIC", 2010+i%15, 1+i%12, 1+i%28, i)), own, 0o644)
+	testtier.RequireTool(t, "heif-enc")
+	for first := range distinct {
+		b, err := encodeHEIC(t.TempDir(), noisyImage(first, width, height))
+		for i := first; i < n && err == nil; i += distinct {
+			unique := binary.BigEndian.AppendUint32(append(b[:len(b):len(b)], "\x00\x00\x00\x0cfree"...), uint32(i))
+			err = os.WriteFile(filepath.Join(dir, fmt.Sprintf("IMG_%d%02d%02d_120000_%d.HEIC", 2010+i%15, 1+i%12, 1+i%28, i)), unique, 0o644)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -31,8 +31,8 @@ func HEIC(t testing.TB, dir string, n, different, width, height int) {
 	}
 }
 
-// picture has as much grain as makes a phone's photo large.
-func picture(seed, width, height int) image.Image {
+// noisyImage has as much grain as makes a phone's photo large.
+func noisyImage(seed, width, height int) image.Image {
 	p, grain := image.NewYCbCr(image.Rect(0, 0, width, height), image.YCbCrSubsampleRatio420), rand.New(rand.NewPCG(uint64(seed), 0))
 	for i := range p.Y {
 		p.Y[i] = byte(40 + 150*i/len(p.Y) + grain.IntN(12))
@@ -43,7 +43,7 @@ func picture(seed, width, height int) image.Image {
 	return p
 }
 
-func encoded(dir string, p image.Image) ([]byte, error) {
+func encodeHEIC(dir string, p image.Image) ([]byte, error) {
 	in, out := filepath.Join(dir, "in.jpg"), filepath.Join(dir, "out.heic")
 	f, err := os.Create(in)
 	if err != nil {
@@ -53,8 +53,8 @@ func encoded(dir string, p image.Image) ([]byte, error) {
 	if err := jpeg.Encode(f, p, &jpeg.Options{Quality: 95}); err != nil {
 		return nil, err
 	}
-	if said, err := exec.Command("heif-enc", "-q", "50", "-t", "320", "-p", "preset=ultrafast", "-o", out, in).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("heif-enc: %w: %s", err, said)
+	if output, err := exec.Command("heif-enc", "-q", "50", "-t", "320", "-p", "preset=ultrafast", "-o", out, in).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("heif-enc: %w: %s", err, output)
 	}
 	return os.ReadFile(out)
 }

@@ -12,38 +12,38 @@ import (
 	"redhen/provision/text/charset"
 )
 
-// icloud has the tables of Apple's export: "Photo Details.csv" for the files of its own
+// icloudIndex has the tables of Apple's export: "Photo Details.csv" for the files of its own
 // folder, and one for each album, which has only names.
-type icloud struct {
-	details map[string]Note     // by folder and folded name
-	named   map[string]int      // how many photos have a name
-	albums  map[string][]string // by folded name
+type icloudIndex struct {
+	details    map[string]Metadata // by folder and folded name
+	nameCounts map[string]int      // how many photos have a name
+	albums     map[string][]string // by folded name
 }
 
-func (c *icloud) read(file string, content []byte) bool {
-	head, rows := table(charset.Of(content).Read(content))
+func (c *icloudIndex) addFile(file string, content []byte) bool {
+	header, rows := parseCSV(charset.Detect(content).Decode(content))
 	if c.details == nil {
-		c.details, c.named, c.albums = map[string]Note{}, map[string]int{}, map[string][]string{}
+		c.details, c.nameCounts, c.albums = map[string]Metadata{}, map[string]int{}, map[string][]string{}
 	}
 	switch {
-	case slices.Contains(head, "imgname") && slices.Contains(head, "originalcreationdate"):
+	case slices.Contains(header, "imgname") && slices.Contains(header, "originalcreationdate"):
 		for _, row := range rows {
-			c.detail(path.Dir(file), head, row)
+			c.addDetailsRow(path.Dir(file), header, row)
 		}
-	case slices.Equal(head, []string{"images"}):
+	case slices.Equal(header, []string{"images"}):
 		title := strings.TrimSuffix(path.Base(file), path.Ext(file))
 		for _, row := range rows {
-			c.albums[folded(row[0])] = append(c.albums[folded(row[0])], title)
+			c.albums[normalizeName(row[0])] = append(c.albums[normalizeName(row[0])], title)
 		}
 	default:
-		return slices.Equal(head, []string{"imgname"}) || slices.Equal(head, []string{"imagename"}) // favourites once more, and memories
+		return slices.Equal(header, []string{"imgname"}) || slices.Equal(header, []string{"imagename"}) // favourites once more, and memories
 	}
 	return true
 }
 
-// table returns the columns' names in small letters, and the rows below. A spreadsheet may have saved it.
-func table(text string) (head []string, rows [][]string) {
-	start := heading.FindStringSubmatchIndex(text)
+// parseCSV returns the columns' names in small letters, and the rows below. A spreadsheet may have saved it.
+func parseCSV(text string) (header []string, rows [][]string) {
+	start := csvHeaderPattern.FindStringSubmatchIndex(text)
 	if start == nil {
 		return nil, nil
 	}
@@ -60,35 +60,35 @@ func table(text string) (head []string, rows [][]string) {
 		return nil, nil
 	}
 	for _, name := range rows[0] {
-		head = append(head, strings.ToLower(strings.TrimSpace(name)))
+		header = append(header, strings.ToLower(strings.TrimSpace(name)))
 	}
-	return head, rows[1:]
+	return header, rows[1:]
 }
 
-var heading = regexp.MustCompile(`(?i)(?:^|[\r\n])([^\r\n]*\bimgName\b|"?(?:Images|imageName)"?[\r\n])`)
+var csvHeaderPattern = regexp.MustCompile(`(?i)(?:^|[\r\n])([^\r\n]*\bimgName\b|"?(?:Images|imageName)"?[\r\n])`)
 
-func (c *icloud) detail(folder string, head, row []string) {
+func (c *icloudIndex) addDetailsRow(folder string, header, row []string) {
 	cell := func(column string) string {
-		if at := slices.Index(head, column); at >= 0 && at < len(row) {
+		if at := slices.Index(header, column); at >= 0 && at < len(row) {
 			return strings.TrimSpace(row[at])
 		}
 		return ""
 	}
-	yes := func(column string) bool {
+	isTrue := func(column string) bool {
 		return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(cell(column)))
 	}
-	name := folded(cell("imgname"))
-	if _, again := c.details[folder+"/"+name]; !again {
-		c.named[name]++
+	name := normalizeName(cell("imgname"))
+	if _, exists := c.details[folder+"/"+name]; !exists {
+		c.nameCounts[name]++
 	}
-	c.details[folder+"/"+name] = Note{Taken: appleTime(cell("originalcreationdate")), Favourite: yes("favorite"), Removed: yes("deleted")}
+	c.details[folder+"/"+name] = Metadata{TakenAt: parseAppleTime(cell("originalcreationdate")), Favourite: isTrue("favorite"), Trashed: isTrue("deleted")}
 }
 
-var appleDate = regexp.MustCompile(`^\w+ (\w+ \d+), ?(\d{4}) (\d\d?):(\d\d) ?([AP]M)? GMT$`)
+var appleDatePattern = regexp.MustCompile(`^\w+ (\w+ \d+), ?(\d{4}) (\d\d?):(\d\d) ?([AP]M)? GMT$`)
 
-// appleTime reads "Saturday June 4,2022 12:11 PM GMT", and the "14:00 PM" of some exports; else it is zero.
-func appleTime(text string) time.Time {
-	m := appleDate.FindStringSubmatch(strings.Join(strings.Fields(text), " "))
+// parseAppleTime reads "Saturday June 4,2022 12:11 PM GMT", and the "14:00 PM" of some exports; else it is zero.
+func parseAppleTime(text string) time.Time {
+	m := appleDatePattern.FindStringSubmatch(strings.Join(strings.Fields(text), " "))
 	if m == nil {
 		return time.Time{}
 	}
@@ -106,14 +106,14 @@ func appleTime(text string) time.Time {
 	return t
 }
 
-func (c *icloud) of(file string) Note {
-	if len(c.named) == 0 {
-		return Note{}
+func (c *icloudIndex) lookup(file string) Metadata {
+	if len(c.nameCounts) == 0 {
+		return Metadata{}
 	}
-	name := folded(path.Base(file))
+	name := normalizeName(path.Base(file))
 	n := c.details[path.Dir(file)+"/"+name]
-	n.Removed = n.Removed || folderOf(file) == "recently deleted"
-	if c.named[name] == 1 { // cameras count from 1 again: of two with one name, neither is known to be meant
+	n.Trashed = n.Trashed || folderKey(file) == "recently deleted"
+	if c.nameCounts[name] == 1 { // cameras count from 1 again: of two with one name, neither is known to be meant
 		n.Albums = c.albums[name]
 	}
 	return n

@@ -21,40 +21,40 @@ import (
 //	IMG_1-edited.jpg      that of IMG_1.jpg
 //	IMG_1.MP4             that of IMG_1.HEIC, whose film it is
 
-// mayBeCut is the length from which a name may have been cut, in bytes.
-const mayBeCut = 46
+// truncatedNameLength is the length from which a name may have been cut, in bytes.
+const truncatedNameLength = 46
 
-// takeout has the folders by their last names: the parts of a Takeout lie in different places.
-type takeout map[string]*folder
+// takeoutIndex has the folders by their last names: the parts of a Takeout lie in different places.
+type takeoutIndex map[string]*takeoutFolder
 
-type folder struct {
-	album  string
-	cards  []card
-	sorted bool
-	asked  map[name]*bool // by title: a part that is there twice has the same notes
+type takeoutFolder struct {
+	albumTitle string
+	entries    []takeoutEntry
+	sorted     bool
+	matched    map[photoName]*bool // by title: a part that is there twice has the same notes
 }
 
-// card is the note of one photo.
-type card struct {
-	name
-	where                       string // the folder of its file
-	taken                       int64  // Unix seconds
-	guessed, favourite, removed bool
-	caption                     string
-	asked                       *bool
+// takeoutEntry is the note of one photo.
+type takeoutEntry struct {
+	photoName
+	dir                              string // the folder of its file
+	takenUnix                        int64  // Unix seconds
+	isUploadTime, favourite, trashed bool
+	caption                          string
+	matched                          *bool
 }
 
-// name is that of a photo, folded and in parts.
-type name struct {
-	stem, ending string
-	number       int
+// photoName is that of a photo, folded and in parts.
+type photoName struct {
+	stem, ext       string
+	duplicateNumber int
 }
 
-type stamp struct {
+type jsonTimestamp struct {
 	Timestamp json.Number `json:"timestamp"`
 }
 
-func (s *stamp) seconds() int64 {
+func (s *jsonTimestamp) unixSeconds() int64 {
 	if s == nil {
 		return 0
 	}
@@ -65,97 +65,97 @@ func (s *stamp) seconds() int64 {
 	return n
 }
 
-type googleJSON struct {
-	Title     string `json:"title"`
-	Caption   string `json:"description"`
-	Taken     *stamp `json:"photoTakenTime"`
-	Uploaded  *stamp `json:"creationTime"`
-	Favourite bool   `json:"favorited"`
-	Trashed   bool   `json:"trashed"`
+type takeoutJSON struct {
+	Title     string         `json:"title"`
+	Caption   string         `json:"description"`
+	Taken     *jsonTimestamp `json:"photoTakenTime"`
+	Uploaded  *jsonTimestamp `json:"creationTime"`
+	Favourite bool           `json:"favorited"`
+	Trashed   bool           `json:"trashed"`
 	// Albums have one of these.
-	Date   *stamp      `json:"date"`
-	Access *string     `json:"access"`
-	Album  *googleJSON `json:"albumData"`
+	Date   *jsonTimestamp `json:"date"`
+	Access *string        `json:"access"`
+	Album  *takeoutJSON   `json:"albumData"`
 }
 
 var (
-	yearFolder = regexp.MustCompile(`^(Photos (from|de)|Fotos (von|aus|de|del|fra)|Foto (da|del|dal)|Foto.s (uit|van)|Foton från|Zdjęcia z) \d{4}$`)
-	ofGoogle   = regexp.MustCompile(`(^|/)Google[ \x{a0}_](Ph|F)oto[^/]{0,4}/`)
-	index      = regexp.MustCompile(`(^|/)Takeout/(?i:archiv)[^/]*\.html$`)
-	albumFile  = regexp.MustCompile(`(?i)/metadat(a|en)(\(\d+\))?\.json$`)
-	numbered   = regexp.MustCompile(`^(.*)\((\d{1,6})\)$`)
+	yearFolderPattern       = regexp.MustCompile(`^(Photos (from|de)|Fotos (von|aus|de|del|fra)|Foto (da|del|dal)|Foto.s (uit|van)|Foton från|Zdjęcia z) \d{4}$`)
+	googlePhotosPathPattern = regexp.MustCompile(`(^|/)Google[ \x{a0}_](Ph|F)oto[^/]{0,4}/`)
+	indexPagePattern        = regexp.MustCompile(`(^|/)Takeout/(?i:archiv)[^/]*\.html$`)
+	albumFilePattern        = regexp.MustCompile(`(?i)/metadat(a|en)(\(\d+\))?\.json$`)
+	duplicateNumberPattern  = regexp.MustCompile(`^(.*)\((\d{1,6})\)$`)
 )
 
-func (t *takeout) read(file string, content []byte) bool {
-	var j googleJSON
-	if json.Unmarshal(content, &j) != nil && json.Unmarshal([]byte(charset.Of(content).Read(content)), &j) != nil {
-		return ofGoogle.MatchString(file) && json.Valid(content)
+func (t *takeoutIndex) addFile(file string, content []byte) bool {
+	var j takeoutJSON
+	if json.Unmarshal(content, &j) != nil && json.Unmarshal([]byte(charset.Detect(content).Decode(content)), &j) != nil {
+		return googlePhotosPathPattern.MatchString(file) && json.Valid(content)
 	}
 	if j.Album != nil {
 		j = *j.Album
 	}
 	switch {
 	case j.Taken != nil:
-		t.folder(file).add(file, j)
-	case j.Date == nil && j.Access == nil && !(albumFile.MatchString(file) && ofGoogle.MatchString(file)):
-		return ofGoogle.MatchString(file) // its own lists, as of prints and memories
-	case !yearFolder.MatchString(j.Title) && len(j.Title) <= 1000:
-		t.folder(file).album = j.Title
+		t.ensureFolder(file).addEntry(file, j)
+	case j.Date == nil && j.Access == nil && !(albumFilePattern.MatchString(file) && googlePhotosPathPattern.MatchString(file)):
+		return googlePhotosPathPattern.MatchString(file) // its own lists, as of prints and memories
+	case !yearFolderPattern.MatchString(j.Title) && len(j.Title) <= 1000:
+		t.ensureFolder(file).albumTitle = j.Title
 	}
 	return true
 }
 
-func folderOf(file string) string { return folded(path.Base(path.Dir(file))) }
+func folderKey(file string) string { return normalizeName(path.Base(path.Dir(file))) }
 
-func (t *takeout) folder(file string) *folder {
+func (t *takeoutIndex) ensureFolder(file string) *takeoutFolder {
 	if *t == nil {
-		*t = takeout{}
+		*t = takeoutIndex{}
 	}
-	key := folderOf(file)
+	key := folderKey(file)
 	if (*t)[key] == nil {
-		(*t)[key] = &folder{asked: map[name]*bool{}}
+		(*t)[key] = &takeoutFolder{matched: map[photoName]*bool{}}
 	}
 	return (*t)[key]
 }
 
-// add files a note under its title, and under its own name where that says something else.
-func (f *folder) add(file string, j googleJSON) {
-	c := card{name: split(folded(j.Title)), where: path.Dir(file), taken: j.Taken.seconds(), favourite: j.Favourite, removed: j.Trashed}
-	c.guessed = max(c.taken-j.Uploaded.seconds(), j.Uploaded.seconds()-c.taken) < 60
-	if last := len(f.cards) - 1; last >= 0 && f.cards[last].where == c.where {
-		c.where = f.cards[last].where // one text for all
+// addEntry files a note under its title, and under its own name where that says something else.
+func (f *takeoutFolder) addEntry(file string, j takeoutJSON) {
+	c := takeoutEntry{photoName: splitName(normalizeName(j.Title)), dir: path.Dir(file), takenUnix: j.Taken.unixSeconds(), favourite: j.Favourite, trashed: j.Trashed}
+	c.isUploadTime = max(c.takenUnix-j.Uploaded.unixSeconds(), j.Uploaded.unixSeconds()-c.takenUnix) < 60
+	if last := len(f.entries) - 1; last >= 0 && f.entries[last].dir == c.dir {
+		c.dir = f.entries[last].dir // one text for all
 	} else {
-		c.where = strings.Clone(c.where)
+		c.dir = strings.Clone(c.dir)
 	}
-	own := strings.TrimSuffix(folded(path.Base(file)), ".json")
-	if own != c.stem {
-		own, c.number = unnumbered(own)
+	fileName := strings.TrimSuffix(normalizeName(path.Base(file)), ".json")
+	if fileName != c.stem {
+		fileName, c.duplicateNumber = cutDuplicateNumber(fileName)
 	}
-	if f.asked[c.name] == nil {
-		f.asked[c.name] = new(bool)
+	if f.matched[c.photoName] == nil {
+		f.matched[c.photoName] = new(bool)
 	}
-	c.asked, c.caption = f.asked[c.name], strings.Clone(strings.ToValidUTF8(j.Caption[:min(len(j.Caption), MaxCaption)], ""))
-	f.cards, f.sorted = append(f.cards, c), false
-	if ending := path.Ext(own); strings.HasPrefix(".supplemental-metadata", ending) {
-		own = strings.TrimSuffix(own, ending)
+	c.matched, c.caption = f.matched[c.photoName], strings.Clone(strings.ToValidUTF8(j.Caption[:min(len(j.Caption), MaxCaptionBytes)], ""))
+	f.entries, f.sorted = append(f.entries, c), false
+	if ext := path.Ext(fileName); strings.HasPrefix(".supplemental-metadata", ext) {
+		fileName = strings.TrimSuffix(fileName, ext)
 	}
-	if other := split(own); !strings.HasPrefix(c.stem, other.stem) {
-		c.stem, c.ending = other.stem, other.ending
-		f.cards = append(f.cards, c)
+	if other := splitName(fileName); !strings.HasPrefix(c.stem, other.stem) {
+		c.stem, c.ext = other.stem, other.ext
+		f.entries = append(f.entries, c)
 	}
 }
 
-// split takes the ending off, and the mark of a Pixel's moving photo.
-func split(whole string) name {
-	ending := path.Ext(whole)
-	if len(ending) > 5 || strings.ContainsAny(ending, " ()") {
-		ending = ""
+// splitName takes the ending off, and the mark of a Pixel's moving photo.
+func splitName(fileName string) photoName {
+	ext := path.Ext(fileName)
+	if len(ext) > 5 || strings.ContainsAny(ext, " ()") {
+		ext = ""
 	}
-	return name{stem: strings.TrimSuffix(strings.TrimSuffix(whole, ending), ".mp"), ending: ending}
+	return photoName{stem: strings.TrimSuffix(strings.TrimSuffix(fileName, ext), ".mp"), ext: ext}
 }
 
-func unnumbered(s string) (string, int) {
-	m := numbered.FindStringSubmatch(s)
+func cutDuplicateNumber(s string) (string, int) {
+	m := duplicateNumberPattern.FindStringSubmatch(s)
 	if m == nil {
 		return s, 0
 	}
@@ -163,85 +163,85 @@ func unnumbered(s string) (string, int) {
 	return m[1], n
 }
 
-func (t takeout) of(file string) (Note, bool) {
-	f := t[folderOf(file)]
-	if f == nil || len(f.cards) == 0 {
-		return Note{}, false
+func (t takeoutIndex) lookup(file string) (Metadata, bool) {
+	f := t[folderKey(file)]
+	if f == nil || len(f.entries) == 0 {
+		return Metadata{}, false
 	}
-	n := Note{Lost: ofGoogle.MatchString(file)}
-	if f.album != "" {
-		n.Albums = []string{f.album}
+	n := Metadata{SidecarMissing: googlePhotosPathPattern.MatchString(file)}
+	if f.albumTitle != "" {
+		n.Albums = []string{f.albumTitle}
 	}
-	if c, ok := f.find(file); ok {
-		n.Guessed, n.Favourite, n.Removed = c.guessed, c.favourite, c.removed
-		n.Caption, n.Lost, *c.asked = c.caption, false, true
-		if c.taken != 0 {
-			n.Taken = time.Unix(c.taken, 0)
+	if c, ok := f.findEntry(file); ok {
+		n.IsUploadTime, n.Favourite, n.Trashed = c.isUploadTime, c.favourite, c.trashed
+		n.Caption, n.SidecarMissing, *c.matched = c.caption, false, true
+		if c.takenUnix != 0 {
+			n.TakenAt = time.Unix(c.takenUnix, 0)
 		}
 	}
 	return n, true
 }
 
-// find tries the readings of a name, the most literal first.
-func (f *folder) find(file string) (card, bool) {
+// findEntry tries the readings of a name, the most literal first.
+func (f *takeoutFolder) findEntry(file string) (takeoutEntry, bool) {
 	if !f.sorted {
-		slices.SortStableFunc(f.cards, func(a, b card) int { return strings.Compare(a.stem, b.stem) })
+		slices.SortStableFunc(f.entries, func(a, b takeoutEntry) int { return strings.Compare(a.stem, b.stem) })
 		f.sorted = true
 	}
-	base := folded(path.Base(file))
-	cut := len(base) >= mayBeCut
-	plain := split(base)
-	readings := []name{plain}
-	if stem, n := unnumbered(plain.stem); n > 0 {
-		readings = append(readings, name{strings.TrimSuffix(stem, ".mp"), plain.ending, n})
+	base := normalizeName(path.Base(file))
+	truncated := len(base) >= truncatedNameLength
+	plain := splitName(base)
+	candidates := []photoName{plain}
+	if stem, n := cutDuplicateNumber(plain.stem); n > 0 {
+		candidates = append(candidates, photoName{strings.TrimSuffix(stem, ".mp"), plain.ext, n})
 	}
-	for _, r := range readings {
-		if stem, ok := unedited(r.stem, cut); ok {
+	for _, r := range candidates {
+		if stem, ok := cutEditedSuffix(r.stem, truncated); ok {
 			stem = strings.TrimSuffix(stem, ".mp")
-			readings = append(readings, name{stem, r.ending, r.number})
-			if stem, n := unnumbered(stem); n > 0 {
-				readings = append(readings, name{stem, r.ending, n})
+			candidates = append(candidates, photoName{stem, r.ext, r.duplicateNumber})
+			if stem, n := cutDuplicateNumber(stem); n > 0 {
+				candidates = append(candidates, photoName{stem, r.ext, n})
 			}
 		}
 	}
-	for _, r := range readings {
-		if c, ok := f.best(r, cut, path.Dir(file)); ok {
+	for _, r := range candidates {
+		if c, ok := f.bestMatch(r, truncated, path.Dir(file)); ok {
 			return c, true
 		}
 	}
-	return card{}, false
+	return takeoutEntry{}, false
 }
 
-// best returns the card that fits a name best: by its whole stem, by its ending, and by lying
+// bestMatch returns the card that fits a name best: by its whole stem, by its ending, and by lying
 // near, for two people's Takeouts may be on one disk.
-func (f *folder) best(n name, cut bool, where string) (card, bool) {
-	from, _ := slices.BinarySearchFunc(f.cards, n.stem, func(c card, stem string) int { return strings.Compare(c.stem, stem) })
-	var fit, others []card
-	for _, c := range f.cards[from:min(len(f.cards), from+maxAlike)] {
-		if c.stem != n.stem && !(cut && strings.HasPrefix(c.stem, n.stem)) {
+func (f *takeoutFolder) bestMatch(n photoName, truncated bool, dir string) (takeoutEntry, bool) {
+	from, _ := slices.BinarySearchFunc(f.entries, n.stem, func(c takeoutEntry, stem string) int { return strings.Compare(c.stem, stem) })
+	var matches, others []takeoutEntry
+	for _, c := range f.entries[from:min(len(f.entries), from+maxCandidateEntries)] {
+		if c.stem != n.stem && !(truncated && strings.HasPrefix(c.stem, n.stem)) {
 			break
 		}
-		if c.number == n.number {
-			fit = append(fit, c)
+		if c.duplicateNumber == n.duplicateNumber {
+			matches = append(matches, c)
 		} else {
 			others = append(others, c)
 		}
 	}
-	if len(fit) == 0 && cut && n.number == 0 && len(others) == 1 {
+	if len(matches) == 0 && truncated && n.duplicateNumber == 0 && len(others) == 1 {
 		return others[0], true // notes are cut one letter sooner, so they may be numbered where photos are not
 	}
-	if len(fit) == 0 {
-		return card{}, false
+	if len(matches) == 0 {
+		return takeoutEntry{}, false
 	}
-	return slices.MaxFunc(fit, func(a, b card) int {
-		return cmp.Or(prefer(a.stem == n.stem, b.stem == n.stem), prefer(a.ending == n.ending, b.ending == n.ending), shared(a.where, where)-shared(b.where, where))
+	return slices.MaxFunc(matches, func(a, b takeoutEntry) int {
+		return cmp.Or(compareBools(a.stem == n.stem, b.stem == n.stem), compareBools(a.ext == n.ext, b.ext == n.ext), commonPrefixLen(a.dir, dir)-commonPrefixLen(b.dir, dir))
 	}), true
 }
 
-// maxAlike bounds among how many notes of one name that of a photo is looked for.
-const maxAlike = 5000
+// maxCandidateEntries bounds among how many notes of one name that of a photo is looked for.
+const maxCandidateEntries = 5000
 
-func prefer(a, b bool) int {
+func compareBools(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -251,24 +251,24 @@ func prefer(a, b bool) int {
 	return -1
 }
 
-// shared is how many first bytes two paths have in common.
-func shared(a, b string) (n int) {
+// commonPrefixLen is how many first bytes two paths have in common.
+func commonPrefixLen(a, b string) (n int) {
 	for n < min(len(a), len(b)) && a[n] == b[n] {
 		n++
 	}
 	return n
 }
 
-// unedited takes off what Google adds to the name of a changed copy, in the language of the
+// cutEditedSuffix takes off what Google adds to the name of a changed copy, in the language of the
 // account; of a cut name, what is left of that.
-func unedited(stem string, cut bool) (string, bool) {
+func cutEditedSuffix(stem string, truncated bool) (string, bool) {
 	at := strings.LastIndexByte(stem, '-')
 	if at < 0 {
 		return "", false
 	}
-	const marks = "edited|effects|smile|mix|bearbeitet|modifié|modificato|editado|ha editado|editada|editat|bewerkt|edytowane|redigerad|redigert|redigeret|muokattu|upraveno|upravené|szerkesztve|düzenlendi|измененный|изменено|змінено|編集済み|已修改|已編輯|编辑|수정됨"
-	for mark := range strings.SplitSeq(marks, "|") {
-		if rest := stem[at+1:]; rest == mark || cut && strings.HasPrefix(mark, rest) {
+	const suffixes = "edited|effects|smile|mix|bearbeitet|modifié|modificato|editado|ha editado|editada|editat|bewerkt|edytowane|redigerad|redigert|redigeret|muokattu|upraveno|upravené|szerkesztve|düzenlendi|измененный|изменено|змінено|編集済み|已修改|已編輯|编辑|수정됨"
+	for suffix := range strings.SplitSeq(suffixes, "|") {
+		if rest := stem[at+1:]; rest == suffix || truncated && strings.HasPrefix(suffix, rest) {
 			return stem[:at], true
 		}
 	}

@@ -9,45 +9,45 @@ import (
 	"math"
 )
 
-// ErrFar says that ReadAt would have had to unpack more than Reader.Reach.
-var ErrFar = errors.New("too far into a packed file")
+// ErrDecompressLimit says that ReadAt would have had to unpack more than Reader.DecompressLimit.
+var ErrDecompressLimit = errors.New("too far into a packed file")
 
 // Reader reads one File. It is for one caller at a time.
 type Reader struct {
-	// Reach is how many bytes ReadAt may unpack in all.
-	Reach int64
+	// DecompressLimit is how many bytes ReadAt may unpack in all.
+	DecompressLimit int64
 
 	raw    *io.SectionReader
 	file   File
 	closer io.Closer // nil: the walk closes it
 	err    error
 
-	stream io.Reader // unpacks
-	window []byte    // the bytes before at
-	at     int64
+	decompressor io.Reader // unpacks
+	window       []byte    // the bytes before at
+	streamOffset int64
 }
 
-// window is how many bytes of a packed file are unpacked at once, and at least stay for going back.
-const window = 64 << 10
+// windowSize is how many bytes of a packed file are unpacked at once, and at least stay for going back.
+const windowSize = 64 << 10
 
 // Open opens a file that Walk has shown of the source.
 func Open(src Source, f File) (*Reader, error) {
-	r, err := openAt(src, f.at)
+	r, err := openRandomAccess(src, f.sourceName)
 	if err != nil {
 		return nil, err
 	}
-	if info, err := r.Stat(); err != nil || f.Zip() == "" && info.Size() != f.Size {
-		return nil, errors.Join(ErrChanged, err, r.Close())
+	if info, err := r.Stat(); err != nil || f.ZipPath() == "" && info.Size() != f.Size {
+		return nil, errors.Join(ErrFileChanged, err, r.Close())
 	}
 	return newReader(r, f, r), nil
 }
 
 func newReader(r io.ReaderAt, f File, c io.Closer) *Reader {
 	raw := io.NewSectionReader(r, 0, f.Size)
-	if f.Zip() != "" {
-		raw = io.NewSectionReader(r, f.packed.offset, f.packed.size)
+	if f.ZipPath() != "" {
+		raw = io.NewSectionReader(r, f.zipEntry.offset, f.zipEntry.compressedSize)
 	}
-	return &Reader{Reach: math.MaxInt64, raw: raw, file: f, closer: c}
+	return &Reader{DecompressLimit: math.MaxInt64, raw: raw, file: f, closer: c}
 }
 
 // Close closes the file.
@@ -61,11 +61,11 @@ func (r *Reader) Close() error {
 // Err returns the first error of reading; the end is none. It tells a bad source from a bad destination.
 func (r *Reader) Err() error { return r.err }
 
-func (r *Reader) note(err error) error {
+func (r *Reader) recordError(err error) error {
 	if _, corrupt := errors.AsType[flate.CorruptInputError](err); corrupt || err == io.ErrUnexpectedEOF {
-		err = ErrChanged
-		if r.file.Zip() != "" {
-			err = ErrBroken
+		err = ErrFileChanged
+		if r.file.ZipPath() != "" {
+			err = ErrCorruptZip
 		}
 	}
 	if r.err == nil && err != io.EOF {
@@ -74,79 +74,81 @@ func (r *Reader) note(err error) error {
 	return err
 }
 
-func (r *Reader) unpacked() io.Reader {
+func (r *Reader) newDecompressor() io.Reader {
 	raw := io.NewSectionReader(r.raw, 0, r.raw.Size())
-	if !r.file.packed.deflated {
+	if !r.file.zipEntry.deflated {
 		return raw
 	}
 	return flate.NewReader(bufio.NewReaderSize(raw, 32<<10))
 }
 
-// Whole returns all bytes from the first on. Bytes that are not those that were packed end with an
+// FullContent returns all bytes from the first on. Bytes that are not those that were packed end with an
 // error in place of the last of them: who counts bytes never has them all.
-func (r *Reader) Whole() io.Reader { return &whole{r: r, from: r.unpacked(), left: r.file.Size} }
-
-type whole struct {
-	r    *Reader
-	from io.Reader
-	left int64
-	sum  uint32
-	err  error
+func (r *Reader) FullContent() io.Reader {
+	return &verifyingReader{owner: r, src: r.newDecompressor(), remaining: r.file.Size}
 }
 
-func (w *whole) Read(b []byte) (n int, err error) {
+type verifyingReader struct {
+	owner     *Reader
+	src       io.Reader
+	remaining int64
+	crc       uint32
+	err       error
+}
+
+func (w *verifyingReader) Read(b []byte) (n int, err error) {
 	switch {
 	case w.err != nil:
 		return 0, w.err
-	case w.left == 0:
+	case w.remaining == 0:
 		return 0, io.EOF
 	}
-	n, err = w.from.Read(b[:min(int64(len(b)), w.left)])
-	w.left -= int64(n)
-	if w.r.file.Zip() != "" {
-		if w.sum = crc32.Update(w.sum, crc32.IEEETable, b[:n]); w.left == 0 && w.sum != w.r.file.packed.sum {
-			n, err = 0, ErrBroken
+	n, err = w.src.Read(b[:min(int64(len(b)), w.remaining)])
+	w.remaining -= int64(n)
+	if w.owner.file.ZipPath() != "" {
+		if w.crc = crc32.Update(w.crc, crc32.IEEETable, b[:n]); w.remaining == 0 && w.crc != w.owner.file.zipEntry.crc {
+			n, err = 0, ErrCorruptZip
 		}
 	}
-	if err == io.EOF && w.left > 0 {
+	if err == io.EOF && w.remaining > 0 {
 		err = io.ErrUnexpectedEOF
 	}
-	w.err = w.r.note(err)
+	w.err = w.owner.recordError(err)
 	return n, w.err
 }
 
 // ReadAt reads at an offset. In a packed file all before it is unpacked, and going far back begins anew.
 func (r *Reader) ReadAt(b []byte, off int64) (n int, err error) {
-	if !r.file.packed.deflated || off < 0 {
+	if !r.file.zipEntry.deflated || off < 0 {
 		n, err = r.raw.ReadAt(b, off)
-		return n, r.note(err)
+		return n, r.recordError(err)
 	}
 	for n < len(b) {
 		at := off + int64(n)
 		if at >= r.file.Size {
 			return n, io.EOF
 		}
-		if err := r.slideTo(at); err != nil {
-			return n, r.note(err)
+		if err := r.slideWindowTo(at); err != nil {
+			return n, r.recordError(err)
 		}
-		n += copy(b[n:], r.window[int64(len(r.window))-(r.at-at):])
+		n += copy(b[n:], r.window[int64(len(r.window))-(r.streamOffset-at):])
 	}
 	return n, nil
 }
 
-// slideTo moves the window until it has the byte at an offset.
-func (r *Reader) slideTo(off int64) error {
-	if r.stream == nil || off < r.at-int64(len(r.window)) {
-		r.stream, r.at, r.window = r.unpacked(), 0, make([]byte, 0, min(2*window, r.file.Size))
+// slideWindowTo moves the window until it has the byte at an offset.
+func (r *Reader) slideWindowTo(off int64) error {
+	if r.decompressor == nil || off < r.streamOffset-int64(len(r.window)) {
+		r.decompressor, r.streamOffset, r.window = r.newDecompressor(), 0, make([]byte, 0, min(2*windowSize, r.file.Size))
 	}
-	if off-r.at >= r.Reach {
-		return ErrFar
+	if off-r.streamOffset >= r.DecompressLimit {
+		return ErrDecompressLimit
 	}
-	for r.at <= off {
-		kept := copy(r.window, r.window[max(0, len(r.window)-window):])
-		more := int(min(window, r.file.Size-r.at))
-		n, err := io.ReadFull(r.stream, r.window[kept:kept+more])
-		r.window, r.at, r.Reach = r.window[:kept+n], r.at+int64(n), r.Reach-int64(n)
+	for r.streamOffset <= off {
+		retained := copy(r.window, r.window[max(0, len(r.window)-windowSize):])
+		more := int(min(windowSize, r.file.Size-r.streamOffset))
+		n, err := io.ReadFull(r.decompressor, r.window[retained:retained+more])
+		r.window, r.streamOffset, r.DecompressLimit = r.window[:retained+n], r.streamOffset+int64(n), r.DecompressLimit-int64(n)
 		if err == io.EOF {
 			return io.ErrUnexpectedEOF
 		}

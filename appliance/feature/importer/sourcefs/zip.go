@@ -13,36 +13,36 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// maxList bounds the list of one zip, in bytes. That of a Takeout's part of 50 GB has about 9 MB.
-const maxList = 32 << 20
+// maxCentralDirectoryBytes bounds the list of one zip, in bytes. That of a Takeout's part of 50 GB has about 9 MB.
+const maxCentralDirectoryBytes = 32 << 20
 
-// packed says where in a zip a file is. It is all that stays in memory of the zip's list.
-type packed struct {
-	offset, size int64
-	sum          uint32 // CRC-32 of the unpacked bytes
-	inner        int32  // where in File.Path the name within the zip begins
-	deflated     bool
+// zipLocation says where in a zip a file is. It is all that stays in memory of the zip's list.
+type zipLocation struct {
+	offset, compressedSize int64
+	crc                    uint32 // CRC-32 of the unpacked bytes
+	nameStart              int32  // where in File.Path the name within the zip begins
+	deflated               bool
 }
 
-func (w walker) zip(ctx context.Context, outer File) error {
-	r, err := openAt(w.src, outer.at)
+func (w walker) walkZip(ctx context.Context, archive File) error {
+	r, err := openRandomAccess(w.src, archive.sourceName)
 	if err != nil {
-		return w.Miss(outer.Path, err)
+		return w.OnSkip(archive.Path, err)
 	}
 	defer r.Close()
-	entries, err := list(r, outer.Size)
+	entries, err := readCentralDirectory(r, archive.Size)
 	if err != nil {
-		return w.Miss(outer.Path, err)
+		return w.OnSkip(archive.Path, err)
 	}
-	for i, name := range names(entries) {
-		if strings.HasSuffix(name, "/") || slices.ContainsFunc(strings.Split(name, "/"), filetype.Leftover) {
+	for i, name := range decodeEntryNames(entries) {
+		if strings.HasSuffix(name, "/") || slices.ContainsFunc(strings.Split(name, "/"), filetype.IsSystemFile) {
 			continue
 		}
-		f, err := inZip(outer, entries[i], name)
+		f, err := fileFromZipEntry(archive, entries[i], name)
 		if err != nil {
-			err = w.Miss(f.Path, err)
+			err = w.OnSkip(f.Path, err)
 		} else {
-			err = w.File(f, func() (*Reader, error) { return newReader(r, f, nil), nil })
+			err = w.OnFile(f, func() (*Reader, error) { return newReader(r, f, nil), nil })
 		}
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
@@ -51,32 +51,32 @@ func (w walker) zip(ctx context.Context, outer File) error {
 	return nil
 }
 
-func list(r io.ReaderAt, size int64) ([]*zip.File, error) {
-	bounded := &rationed{ReaderAt: r, left: maxList}
+func readCentralDirectory(r io.ReaderAt, size int64) ([]*zip.File, error) {
+	bounded := &limitedReaderAt{ReaderAt: r, remaining: maxCentralDirectoryBytes}
 	z, err := zip.NewReader(bounded, size)
-	bounded.left = math.MaxInt64
+	bounded.remaining = math.MaxInt64
 	switch {
 	case bounded.err != nil:
 		return nil, bounded.err
 	case err != nil && !errors.Is(err, zip.ErrInsecurePath): // no name of it is written to
-		return nil, ErrBroken
+		return nil, ErrCorruptZip
 	}
 	return z.File, nil
 }
 
-// rationed reads so many bytes, and remembers an error that is not the zip's fault.
-type rationed struct {
+// limitedReaderAt reads so many bytes, and remembers an error that is not the zip's fault.
+type limitedReaderAt struct {
 	io.ReaderAt
-	left int64
-	err  error
+	remaining int64
+	err       error
 }
 
-func (r *rationed) ReadAt(b []byte, off int64) (int, error) {
+func (r *limitedReaderAt) ReadAt(b []byte, off int64) (int, error) {
 	if off < 0 {
-		return 0, ErrBroken
+		return 0, ErrCorruptZip
 	}
-	if r.left -= int64(len(b)); r.left < 0 {
-		r.err = ErrCrowded
+	if r.remaining -= int64(len(b)); r.remaining < 0 {
+		r.err = ErrTooManyZipEntries
 		return 0, r.err
 	}
 	n, err := r.ReaderAt.ReadAt(b, off)
@@ -86,26 +86,26 @@ func (r *rationed) ReadAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
-// inZip describes an entry; its Path is set whatever the error is.
-func inZip(outer File, e *zip.File, name string) (File, error) {
-	f := File{Path: outer.Path + path.Clean("/"+name), Size: int64(e.UncompressedSize64), ModTime: e.Modified, at: outer.at}
+// fileFromZipEntry describes an entry; its Path is set whatever the error is.
+func fileFromZipEntry(archive File, e *zip.File, name string) (File, error) {
+	f := File{Path: archive.Path + path.Clean("/"+name), Size: int64(e.UncompressedSize64), ModTime: e.Modified, sourceName: archive.sourceName}
 	switch {
 	case e.Flags&1 != 0:
-		return f, ErrLocked
+		return f, ErrEncrypted
 	case e.Method != zip.Store && e.Method != zip.Deflate:
-		return f, ErrMethod
+		return f, ErrUnsupportedCompression
 	case !e.Mode().IsRegular():
-		return f, ErrLink
+		return f, ErrNotRegularFile
 	case IsArchive(name):
-		return f, ErrNested
+		return f, ErrNestedArchive
 	}
 	offset, err := e.DataOffset()
-	if err != nil || offset < 0 || e.CompressedSize64 > uint64(outer.Size) || e.UncompressedSize64/maxRatio > e.CompressedSize64 {
-		return f, ErrBroken
+	if err != nil || offset < 0 || e.CompressedSize64 > uint64(archive.Size) || e.UncompressedSize64/maxCompressionRatio > e.CompressedSize64 {
+		return f, ErrCorruptZip
 	}
-	f.packed = packed{offset, int64(e.CompressedSize64), e.CRC32, int32(len(outer.Path) + 1), e.Method == zip.Deflate}
+	f.zipEntry = zipLocation{offset, int64(e.CompressedSize64), e.CRC32, int32(len(archive.Path) + 1), e.Method == zip.Deflate}
 	return f, nil
 }
 
-// maxRatio is more than deflate can pack into one byte.
-const maxRatio = 1100
+// maxCompressionRatio is more than deflate can pack into one byte.
+const maxCompressionRatio = 1100

@@ -7,19 +7,19 @@ import "sync"
 // that is a little too large would find nothing each time that it is read through.
 // It may be used from many goroutines.
 type Cache[K comparable, V any] struct {
-	mu     sync.Mutex // guards what follows
-	room   int        // the weight that may still come
-	values map[K]weighed[V]
+	mu        sync.Mutex // guards what follows
+	remaining int        // the weight that may still come
+	values    map[K]weightedValue[V]
 }
 
-type weighed[V any] struct {
+type weightedValue[V any] struct {
 	value  V
 	weight int
 }
 
 // New returns one with room for so much weight.
-func New[K comparable, V any](room int) *Cache[K, V] {
-	return &Cache[K, V]{room: room, values: map[K]weighed[V]{}}
+func New[K comparable, V any](capacity int) *Cache[K, V] {
+	return &Cache[K, V]{remaining: capacity, values: map[K]weightedValue[V]{}}
 }
 
 // Get returns the value of a key, if it is still there.
@@ -34,17 +34,17 @@ func (c *Cache[K, V]) Get(key K) (V, bool) {
 func (c *Cache[K, V]) Add(key K, value V, weight int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, there := c.values[key]; there {
+	if _, exists := c.values[key]; exists {
 		return
 	}
 	for k, w := range c.values {
-		if c.room >= weight {
+		if c.remaining >= weight {
 			break
 		}
 		delete(c.values, k)
-		c.room += w.weight
+		c.remaining += w.weight
 	}
-	if c.room >= weight {
-		c.values[key], c.room = weighed[V]{value, weight}, c.room-weight
+	if c.remaining >= weight {
+		c.values[key], c.remaining = weightedValue[V]{value, weight}, c.remaining-weight
 	}
 }

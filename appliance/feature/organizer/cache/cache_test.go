@@ -2,15 +2,15 @@ package cache
 
 import "testing"
 
-func TestACacheKeepsToItsRoomAndServesARoundThatIsTooLarge(t *testing.T) {
-	c, found := New[int, int](1000), 0
+func TestCache_StaysBoundedAndHitsOnOversizedScan(t *testing.T) {
+	c, hits := New[int, int](1000), 0
 	for i := range 3 * 110 {
 		if _, ok := c.Get(i % 110); ok {
-			found++
+			hits++
 		}
 		c.Add(i%110, i, 10)
 	}
-	if len(c.values) != 100 || c.room != 0 || found < 110 {
-		t.Errorf("%d values, room %d, found %d", len(c.values), c.room, found)
+	if len(c.values) != 100 || c.remaining != 0 || hits < 110 {
+		t.Errorf("%d values, room %d, found %d", len(c.values), c.remaining, hits)
 	}
 }

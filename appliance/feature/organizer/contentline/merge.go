@@ -11,21 +11,21 @@ import (
 // different ways, preferred wins and conflict is true. A change always wins over a removal.
 //
 // The result shares lines and parts with its inputs, and depends on nothing else.
-func Merge(base, preferred, other *Part) (merged *Part, conflict bool) {
+func Merge(base, preferred, other *Component) (merged *Component, conflict bool) {
 	if base == nil {
-		base = &Part{}
+		base = &Component{}
 	}
-	was, mine, theirs := fieldsOf(base), fieldsOf(preferred), fieldsOf(other)
-	merged = &Part{Name: preferred.Name}
+	ancestor, mine, theirs := collectFields(base), collectFields(preferred), collectFields(other)
+	merged = &Component{Name: preferred.Name}
 	groups := 0
-	for _, key := range mine.keysWith(theirs) {
-		f, clash := mergeField(was.by[key], mine.by[key], theirs.by[key])
-		conflict = conflict || clash && !isBookkeeping(key)
+	for _, key := range mine.unionKeys(theirs) {
+		f, clash := mergeField(ancestor.byKey[key], mine.byKey[key], theirs.byKey[key])
+		conflict = conflict || clash && !isAutoUpdatedField(key)
 		if f == nil {
 			continue
 		}
-		if key == "SEQUENCE" && sequenceOf(theirs.by[key]) > sequenceOf(f) {
-			f = theirs.by[key]
+		if key == "SEQUENCE" && sequenceNumber(theirs.byKey[key]) > sequenceNumber(f) {
+			f = theirs.byKey[key]
 		}
 		lines := slices.Clone(f.Props)
 		if len(lines) > 0 && lines[0].Group != "" { // both edits may have used one name for different groups
@@ -34,21 +34,21 @@ func Merge(base, preferred, other *Part) (merged *Part, conflict bool) {
 				lines[i].Group = "item" + strconv.Itoa(groups)
 			}
 		}
-		merged.Props, merged.Parts = append(merged.Props, lines...), append(merged.Parts, f.Parts...)
+		merged.Props, merged.Children = append(merged.Props, lines...), append(merged.Children, f.Children...)
 	}
-	slices.SortStableFunc(merged.Parts, func(a, b *Part) int { return rankOf(a) - rankOf(b) })
+	slices.SortStableFunc(merged.Children, func(a, b *Component) int { return componentSortRank(a) - componentSortRank(b) })
 	return merged, conflict
 }
 
-// rankOf puts time zones before the events that use them.
-func rankOf(p *Part) int {
+// componentSortRank puts time zones before the events that use them.
+func componentSortRank(p *Component) int {
 	if p.Name == "VTIMEZONE" {
 		return 0
 	}
 	return 1
 }
 
-func sequenceOf(f *Part) int {
+func sequenceNumber(f *Component) int {
 	if f == nil {
 		return 0
 	}
@@ -57,100 +57,100 @@ func sequenceOf(f *Part) int {
 }
 
 // mergeField merges one field, of which each version may be absent.
-func mergeField(was, mine, theirs *Part) (_ *Part, conflict bool) {
+func mergeField(ancestor, mine, theirs *Component) (_ *Component, conflict bool) {
 	switch {
-	case sumOf(mine) == sumOf(theirs), sumOf(theirs) == sumOf(was):
+	case fieldHash(mine) == fieldHash(theirs), fieldHash(theirs) == fieldHash(ancestor):
 		return mine, false
-	case sumOf(mine) == sumOf(was), mine == nil:
+	case fieldHash(mine) == fieldHash(ancestor), mine == nil:
 		return theirs, false
 	case theirs == nil:
 		return mine, false
-	case len(mine.Parts) == 1 && len(theirs.Parts) == 1 && mine.Parts[0].Name != "VTIMEZONE":
-		var base *Part
-		if was != nil {
-			base = was.Parts[0]
+	case len(mine.Children) == 1 && len(theirs.Children) == 1 && mine.Children[0].Name != "VTIMEZONE":
+		var base *Component
+		if ancestor != nil {
+			base = ancestor.Children[0]
 		}
-		inner, conflict := Merge(base, mine.Parts[0], theirs.Parts[0])
-		return &Part{Parts: []*Part{inner}}, conflict
+		inner, conflict := Merge(base, mine.Children[0], theirs.Children[0])
+		return &Component{Children: []*Component{inner}}, conflict
 	}
 	return mine, true
 }
 
-// sumOf identifies the content of a field, whatever its groups are called.
-func sumOf(f *Part) string {
+// fieldHash identifies the content of a field, whatever its groups are called.
+func fieldHash(f *Component) string {
 	if f == nil {
 		return ""
 	}
 	var all []string
 	for _, l := range f.Props {
-		params := strings.Split(strings.ToUpper(strings.ReplaceAll(l.Params, `"`, "")), ";") // apps reorder and requote them
+		params := strings.Split(strings.ToUpper(strings.ReplaceAll(l.RawParams, `"`, "")), ";") // apps reorder and requote them
 		slices.Sort(params)
 		all = append(all, l.Name+strings.Join(params, ";")+":"+l.Value)
 	}
-	for _, p := range f.Parts {
-		all = append(all, p.Name+sumOf(p))
+	for _, p := range f.Children {
+		all = append(all, p.Name+fieldHash(p))
 	}
 	slices.Sort(all)
-	return Hash(all...)
+	return HashLines(all...)
 }
 
 // fieldSet has the units that Merge decides on, each as a nameless Part, in the order of the file.
 type fieldSet struct {
-	keys []string
-	by   map[string]*Part
+	keys  []string
+	byKey map[string]*Component
 }
 
-func (f *fieldSet) field(key string) *Part {
-	if f.by[key] == nil {
-		f.keys, f.by[key] = append(f.keys, key), &Part{}
+func (f *fieldSet) ensureField(key string) *Component {
+	if f.byKey[key] == nil {
+		f.keys, f.byKey[key] = append(f.keys, key), &Component{}
 	}
-	return f.by[key]
+	return f.byKey[key]
 }
 
-func (f fieldSet) keysWith(other fieldSet) []string {
-	return append(slices.Clone(f.keys), slices.DeleteFunc(slices.Clone(other.keys), func(key string) bool { return f.by[key] != nil })...)
+func (f fieldSet) unionKeys(other fieldSet) []string {
+	return append(slices.Clone(f.keys), slices.DeleteFunc(slices.Clone(other.keys), func(key string) bool { return f.byKey[key] != nil })...)
 }
 
-func fieldsOf(p *Part) fieldSet {
-	f, groups := fieldSet{by: map[string]*Part{}}, fieldSet{by: map[string]*Part{}}
+func collectFields(p *Component) fieldSet {
+	f, groups := fieldSet{byKey: map[string]*Component{}}, fieldSet{byKey: map[string]*Component{}}
 	for _, l := range p.Props {
 		if l.Group != "" {
-			g := groups.field(strings.ToLower(l.Group))
+			g := groups.ensureField(strings.ToLower(l.Group))
 			g.Props = append(g.Props, l)
 			continue
 		}
-		for _, one := range separate(l) {
-			field := f.field(keyOf(one))
+		for _, one := range splitDateList(l) {
+			field := f.ensureField(fieldKey(one))
 			field.Props = append(field.Props, one)
 		}
 	}
 	for _, name := range groups.keys { // such as a phone number with its label
-		*f.field("group " + sumOf(groups.by[name])) = *groups.by[name]
+		*f.ensureField("group " + fieldHash(groups.byKey[name])) = *groups.byKey[name]
 	}
-	for _, inner := range p.Parts {
+	for _, inner := range p.Children {
 		key := inner.Name + " " + inner.Get("RECURRENCE-ID").Value + inner.Get("TZID").Value
 		if inner.Name == "VALARM" {
-			key += sumOf(inner)
+			key += fieldHash(inner)
 		}
-		f.field(key).Parts = []*Part{inner}
+		f.ensureField(key).Children = []*Component{inner}
 	}
 	return f
 }
 
-// separate returns a list of dates as one line each.
-func separate(l Prop) (lines []Prop) {
+// splitDateList returns a list of dates as one line each.
+func splitDateList(l Property) (lines []Property) {
 	if l.Name != "EXDATE" && l.Name != "RDATE" {
-		return []Prop{l}
+		return []Property{l}
 	}
 	for value := range strings.SplitSeq(l.Value, ",") {
-		lines = append(lines, Prop{Name: l.Name, Params: l.Params, Value: value})
+		lines = append(lines, Property{Name: l.Name, RawParams: l.RawParams, Value: value})
 	}
 	return lines
 }
 
-// keyOf names the field of a line. Lines that make sense only together are one field. Of those that
+// fieldKey names the field of a line. Lines that make sense only together are one field. Of those that
 // may occur several times each value is a field, so that both edits can add some.
-func keyOf(l Prop) string {
+func fieldKey(l Property) string {
 	switch l.Name {
 	case "DTSTART", "DTEND", "DURATION", "DUE":
 		return "time"
@@ -160,13 +160,13 @@ func keyOf(l Prop) string {
 		return l.Name + " " + strings.ToLower(l.Value)
 	case "EXDATE", "RDATE", "ATTACH", "CATEGORIES", "COMMENT", "RELATED-TO", "TEL", "ADR", "IMPP", "MEMBER", "RELATED",
 		"X-ADDRESSBOOKSERVER-MEMBER", "X-SOCIALPROFILE":
-		return l.Name + " " + Hash(l.Value)
+		return l.Name + " " + HashLines(l.Value)
 	}
 	return l.Name
 }
 
-// isBookkeeping reports whether a field is one that programs change by themselves.
-func isBookkeeping(key string) bool {
+// isAutoUpdatedField reports whether a field is one that programs change by themselves.
+func isAutoUpdatedField(key string) bool {
 	return slices.Contains([]string{"DTSTAMP", "LAST-MODIFIED", "CREATED", "SEQUENCE", "REV", "PRODID", "VERSION"}, key) ||
 		slices.ContainsFunc([]string{"VTIMEZONE", "X-MOZ-", "X-APPLE-", "X-MICROSOFT-", "X-EVOLUTION-"}, func(p string) bool { return strings.HasPrefix(key, p) })
 }

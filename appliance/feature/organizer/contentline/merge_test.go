@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// item reads lines with spaces between them as a card, or as a calendar if they begin with an event.
-func item(lines string) *Part {
+// parseCompact reads lines with spaces between them as a card, or as a calendar if they begin with an event.
+func parseCompact(lines string) *Component {
 	name := map[bool]string{true: "VCALENDAR", false: "VCARD"}[strings.HasPrefix(lines, "BEGIN:VEVENT")]
-	parts, _ := Read([]byte("BEGIN:"+name+"\n"+strings.ReplaceAll(lines, " ", "\n")+"\nEND:"+name+"\n"), 1000)
+	parts, _ := Parse([]byte("BEGIN:"+name+"\n"+strings.ReplaceAll(lines, " ", "\n")+"\nEND:"+name+"\n"), 1000)
 	if len(parts) == 0 {
 		return nil
 	}
@@ -38,8 +38,8 @@ func TestMerge(t *testing.T) {
 		"an exception and a title": {event("SUMMARY:a"), event("SUMMARY:b"), event("SUMMARY:a") + " " + event("RECURRENCE-ID:7 SUMMARY:c"),
 			event("SUMMARY:b") + " " + event("RECURRENCE-ID:7 SUMMARY:c"), false},
 	} {
-		got, conflict := Merge(item(tc.base), item(tc.preferred), item(tc.other))
-		if want := item(tc.want); string(got.Bytes()) != string(want.Bytes()) || conflict != tc.conflict {
+		got, conflict := Merge(parseCompact(tc.base), parseCompact(tc.preferred), parseCompact(tc.other))
+		if want := parseCompact(tc.want); string(got.Bytes()) != string(want.Bytes()) || conflict != tc.conflict {
 			t.Errorf("%s: conflict %t\n%s\nwant %t\n%s", name, conflict, got.Bytes(), tc.conflict, want.Bytes())
 		}
 	}
@@ -50,13 +50,13 @@ func FuzzMerge(f *testing.F) {
 	f.Add("FN:A NOTE:x", "FN:B NOTE:x TEL:1", "FN:A NOTE:y TEL:2")
 	f.Add("a.TEL:1 a.X:2", "BEGIN:VEVENT EXDATE:1,2 END:VEVENT", "LOCATION:z BEGIN:VALARM")
 	f.Fuzz(func(t *testing.T, a, b, c string) {
-		base, mine, theirs := item(a), item(b), item(c)
+		base, mine, theirs := parseCompact(a), parseCompact(b), parseCompact(c)
 		if base == nil || mine == nil || theirs == nil {
 			return
 		}
 		merged, conflict := Merge(base, mine, theirs)
-		has := func(p *Part, l Prop) bool {
-			return slices.ContainsFunc(p.Props, func(o Prop) bool { return o.Name == l.Name && o.Value == l.Value })
+		has := func(p *Component, l Property) bool {
+			return slices.ContainsFunc(p.Props, func(o Property) bool { return o.Name == l.Name && o.Value == l.Value })
 		}
 		for _, l := range slices.Concat(mine.Props, theirs.Props) {
 			if slices.Contains([]string{"NOTE", "LOCATION", "TEL"}, l.Name) && !conflict && !has(base, l) && !has(merged, l) {

@@ -6,38 +6,38 @@ import (
 	"strings"
 )
 
-// ErrTooLong says that a file has more lines than the caller allows.
-var ErrTooLong = errors.New("vtext: too many lines")
+// ErrTooManyLines says that a file has more lines than the caller allows.
+var ErrTooManyLines = errors.New("vtext: too many lines")
 
-// maxDepth is how far parts stand inside each other; a calendar needs four.
-const maxDepth = 8
+// maxNestingDepth is how far parts stand inside each other; a calendar needs four.
+const maxNestingDepth = 8
 
-// Read returns the outermost parts of a file, none when it is of another kind. It takes any coding
+// Parse returns the outermost parts of a file, none when it is of another kind. It takes any coding
 // of letters, any line end, empty lines, small names and QUOTED-PRINTABLE; what stands outside
 // of all parts is passed over. maxLines bounds its memory: about 100 bytes each, beside the text.
-func Read(file []byte, maxLines int) ([]*Part, error) {
+func Parse(file []byte, maxLines int) ([]*Component, error) {
 	props, err := readProps(file, maxLines)
 	if err != nil {
 		return nil, err
 	}
-	open := nest{{}}
+	open := componentStack{{}}
 	for _, l := range props {
-		switch in := open[len(open)-1]; l.Name {
+		switch parent := open[len(open)-1]; l.Name {
 		case "BEGIN":
-			open.begin(strings.ToUpper(strings.TrimSpace(l.Value)))
+			open.beginComponent(strings.ToUpper(strings.TrimSpace(l.Value)))
 		case "END":
-			open.end(strings.ToUpper(strings.TrimSpace(l.Value)))
+			open.endComponent(strings.ToUpper(strings.TrimSpace(l.Value)))
 		default:
-			in.Props = append(in.Props, l)
+			parent.Props = append(parent.Props, l)
 		}
 	}
-	return open[0].Parts, nil
+	return open[0].Children, nil
 }
 
 // A nest is the parts that have begun and not ended, behind one that stands for the file.
-type nest []*Part
+type componentStack []*Component
 
-func (n nest) find(name string) int {
+func (n componentStack) lastIndexOf(name string) int {
 	for i := len(n) - 1; i > 0; i-- {
 		if n[i].Name == name {
 			return i
@@ -46,26 +46,26 @@ func (n nest) find(name string) int {
 	return 0
 }
 
-// begin opens a part. One of the same name that is still open was cut, unless this is its AGENT (vCard 2.1).
-func (n *nest) begin(name string) {
-	in := (*n)[len(*n)-1]
-	agent := len(in.Props) > 0 && in.Props[len(in.Props)-1].Name == "AGENT"
-	switch at := n.find(name); {
+// beginComponent opens a part. One of the same name that is still open was cut, unless this is its AGENT (vCard 2.1).
+func (n *componentStack) beginComponent(name string) {
+	parent := (*n)[len(*n)-1]
+	agent := len(parent.Props) > 0 && parent.Props[len(parent.Props)-1].Name == "AGENT"
+	switch at := n.lastIndexOf(name); {
 	case name == "VCALENDAR", name == "VCARD" && !agent:
 		*n = (*n)[:1]
 	case at > 0 && !agent:
 		*n = (*n)[:at]
 	case slices.Contains([]string{"VEVENT", "VTODO", "VJOURNAL", "VTIMEZONE"}, name):
-		*n = (*n)[:n.find("VCALENDAR")+1]
+		*n = (*n)[:n.lastIndexOf("VCALENDAR")+1]
 	}
-	*n = (*n)[:min(len(*n), maxDepth)]
-	p := &Part{Name: name, Cut: true}
-	in = (*n)[len(*n)-1]
-	in.Parts, *n = append(in.Parts, p), append(*n, p)
+	*n = (*n)[:min(len(*n), maxNestingDepth)]
+	p := &Component{Name: name, Truncated: true}
+	parent = (*n)[len(*n)-1]
+	parent.Children, *n = append(parent.Children, p), append(*n, p)
 }
 
-func (n *nest) end(name string) {
-	if at := n.find(name); at > 0 {
-		(*n)[at].Cut, *n = false, (*n)[:at]
+func (n *componentStack) endComponent(name string) {
+	if at := n.lastIndexOf(name); at > 0 {
+		(*n)[at].Truncated, *n = false, (*n)[:at]
 	}
 }

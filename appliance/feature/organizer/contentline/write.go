@@ -8,59 +8,59 @@ import (
 	"unicode/utf8"
 )
 
-// width is the most bytes of a written line.
-const width = 75
+// maxLineBytes is the most bytes of a written line.
+const maxLineBytes = 75
 
 // Bytes returns the part as a file: UTF-8, CRLF, folded between letters.
-func (p *Part) Bytes() []byte { return p.appendTo(nil) }
+func (p *Component) Bytes() []byte { return p.appendTo(nil) }
 
-func (p *Part) appendTo(b []byte) []byte {
+func (p *Component) appendTo(b []byte) []byte {
 	b = appendFolded(b, "BEGIN:"+p.Name)
 	for _, l := range p.Props {
-		b = appendFolded(b, l.line())
+		b = appendFolded(b, l.formatLine())
 	}
-	for _, inner := range p.Parts {
+	for _, inner := range p.Children {
 		b = inner.appendTo(b)
 	}
 	return appendFolded(b, "END:"+p.Name)
 }
 
-func (l Prop) line() string {
+func (l Property) formatLine() string {
 	name := l.Name
 	if l.Group != "" {
 		name = l.Group + "." + name
 	}
-	return name + l.Params + ":" + l.Value
+	return name + l.RawParams + ":" + l.Value
 }
 
 func appendFolded(b []byte, line string) []byte {
-	for room := width; len(line) > room; room = width - 1 {
-		for room > width/2 && !utf8.RuneStart(line[room]) {
-			room--
+	for limit := maxLineBytes; len(line) > limit; limit = maxLineBytes - 1 {
+		for limit > maxLineBytes/2 && !utf8.RuneStart(line[limit]) {
+			limit--
 		}
-		b, line = append(append(b, line[:room]...), "\r\n "...), line[room:]
+		b, line = append(append(b, line[:limit]...), "\r\n "...), line[limit:]
 	}
 	return append(append(b, line...), "\r\n"...)
 }
 
-// Sum returns 32 hex digits that stand for what the part says: whatever the order of its lines, and
+// ContentHash returns 32 hex digits that stand for what the part says: whatever the order of its lines, and
 // without those that tell when and by which program it was written out.
-func (p *Part) Sum() string {
+func (p *Component) ContentHash() string {
 	all := []string{p.Name}
 	for _, l := range p.Props {
 		if l.Name != "DTSTAMP" && l.Name != "PRODID" && l.Name != "REV" {
-			all = append(all, l.line())
+			all = append(all, l.formatLine())
 		}
 	}
-	for _, inner := range p.Parts {
-		all = append(all, inner.Sum())
+	for _, inner := range p.Children {
+		all = append(all, inner.ContentHash())
 	}
 	slices.Sort(all)
-	return Hash(all...)
+	return HashLines(all...)
 }
 
-// Hash returns 32 hex digits that stand for some lines.
-func Hash(lines ...string) string {
+// HashLines returns 32 hex digits that stand for some lines.
+func HashLines(lines ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
 	return hex.EncodeToString(sum[:16])
 }

@@ -13,23 +13,23 @@ import (
 	"redhen/appliance/feature/organizer/rrule"
 )
 
-// calendar reads lines with spaces between them; "|" begins another event of the UID, "~" is a space.
-func calendar(lines string) *contentline.Part {
+// parseCompactCalendar reads lines with spaces between them; "|" begins another event of the UID, "~" is a space.
+func parseCompactCalendar(lines string) *contentline.Component {
 	text := "BEGIN:VCALENDAR BEGIN:VEVENT UID:1 " + strings.ReplaceAll(lines, "|", "END:VEVENT BEGIN:VEVENT UID:1") + " END:VEVENT END:VCALENDAR"
-	parts, _ := contentline.Read([]byte(strings.NewReplacer(" ", "\n", "~", " ").Replace(text)), 1_000_000)
+	parts, _ := contentline.Parse([]byte(strings.NewReplacer(" ", "\n", "~", " ").Replace(text)), 1_000_000)
 	return parts[0]
 }
 
-// week returns the times from Thursday, 26 March 2026, in Berlin; the clocks change on the 29th.
-func week(t *testing.T, lines string, most int) (string, bool) {
-	zones := &Zones{}
-	e, err := Read(calendar(lines), zones)
+// occurrencesInWeek returns the times from Thursday, 26 March 2026, in Berlin; the clocks change on the 29th.
+func occurrencesInWeek(t *testing.T, lines string, limit int) (string, bool) {
+	zones := &ZoneCache{}
+	e, err := ParseEvent(parseCompactCalendar(lines), zones)
 	if err != nil {
 		t.Fatal(err)
 	}
-	from := time.Date(2026, 3, 26, 0, 0, 0, 0, zones.Named("Europe/Berlin"))
-	times, all := e.Times(from, from.AddDate(0, 0, 7), from.Location(), most)
-	slices.SortFunc(times, func(a, b Time) int { return a.Start.Compare(b.Start) })
+	from := time.Date(2026, 3, 26, 0, 0, 0, 0, zones.Lookup("Europe/Berlin"))
+	times, all := e.Occurrences(from, from.AddDate(0, 0, 7), from.Location(), limit)
+	slices.SortFunc(times, func(a, b Occurrence) int { return a.Start.Compare(b.Start) })
 	var got []string
 	for _, x := range times {
 		layout := map[bool]string{true: "2", false: "2T15:04"}[x.AllDay]
@@ -38,7 +38,7 @@ func week(t *testing.T, lines string, most int) (string, bool) {
 	return strings.Join(got, " "), all
 }
 
-func TestWhenAnEventTakesPlace(t *testing.T) {
+func TestEvent_Occurrences(t *testing.T) {
 	const berlin = ";TZID=Europe/Berlin:"
 	for _, c := range []struct{ rule, lines, want string }{
 		{"a time without a zone is that of who looks", "DTSTART:20260330T090000 DURATION:PT90M", "30T09:00-30T10:30"},
@@ -64,53 +64,53 @@ func TestWhenAnEventTakesPlace(t *testing.T) {
 		{"and has whole days with a zone", "DTSTART;TZID=Asia/Tokyo:20260327T000000 DTEND;TZID=Asia/Tokyo:20260329T000000 X-MICROSOFT-CDO-ALLDAYEVENT:TRUE", "27-29"},
 		{"a rule that cannot be read leaves the first time", "DTSTART:20260326 RRULE:FREQ=OFTEN", "26-27"},
 	} {
-		if got, all := week(t, c.lines, 100); got != c.want || !all {
+		if got, all := occurrencesInWeek(t, c.lines, 100); got != c.want || !all {
 			t.Errorf("%s: got %q, %v; want %q", c.rule, got, all, c.want)
 		}
 	}
 }
 
-func TestHostileRulesEndAndSaySo(t *testing.T) {
+func TestEvent_ExpensiveRulesStopAndReportIncomplete(t *testing.T) {
 	for _, rule := range []string{"FREQ=SECONDLY", "FREQ=SECONDLY;COUNT=2000000000", "FREQ=SECONDLY;BYSETPOS=2", "FREQ=DAILY;COUNT=2;BYMONTH=2;BYMONTHDAY=30;BYSETPOS=1,2,3,4,5,6,7,8,9"} {
-		if got, all := week(t, "DTSTART:00010101T000000Z RRULE:"+rule, 100); all {
+		if got, all := occurrencesInWeek(t, "DTSTART:00010101T000000Z RRULE:"+rule, 100); all {
 			t.Errorf("%s: all of %.50s", rule, got)
 		}
 	}
 }
 
 // The zone of Outlook's file has a name that nobody knows, and the rules of New York.
-func TestTheRulesInAFileGiveTheTimesOfItsZone(t *testing.T) {
+func TestTimeZone_EmbeddedRulesMatchIANAZone(t *testing.T) {
 	file, err := os.ReadFile("../testdata/outlook.ics")
 	if err != nil {
 		t.Fatal(err)
 	}
-	parts, _ := contentline.Read(file, 1000)
-	brought, known := zone{seasons: seasonsOf(parts[0].Parts[0])}, zone{loc: new(Zones).Named("America/New_York")}
+	parts, _ := contentline.Parse(file, 1000)
+	embedded, known := timeZone{observances: parseObservances(parts[0].Children[0])}, timeZone{loc: new(ZoneCache).Lookup("America/New_York")}
 	for wall := time.Date(2026, 1, 1, 0, 30, 0, 0, time.UTC); wall.Year() == 2026; wall = wall.Add(time.Hour) {
-		if got, want := brought.moment(wall, new(rrule.Budget(2000))), known.moment(wall, nil); !got.Equal(want) {
+		if got, want := embedded.toInstant(wall, new(rrule.Budget(2000))), known.toInstant(wall, nil); !got.Equal(want) {
 			t.Fatalf("%v: got %v, want %v", wall, got, want)
 		}
 	}
 }
 
-func TestEveryZoneOfWindowsIsFound(t *testing.T) {
+func TestLoadLocation_ResolvesAllWindowsZones(t *testing.T) {
 	for _, line := range strings.Split(strings.TrimSpace(windowsZones), "\n")[1:] {
-		if name, _, _ := strings.Cut(line, "="); load(name) == nil {
+		if name, _, _ := strings.Cut(line, "="); loadLocation(name) == nil {
 			t.Error(line)
 		}
 	}
 }
 
-func TestEventsOfOneUIDStayApartUnlessTheyAreVersions(t *testing.T) {
+func TestSplit_SeparatesDistinctEventsWithSameUID(t *testing.T) {
 	var got []string
-	for _, p := range Split([]*contentline.Part{calendar("SUMMARY:Paper DTSTART:2026-03-02 | SUMMARY:Paper DTSTART:20260309 | SUMMARY:Glass DTSTART:20260302 | " +
-		"SUMMARY:Paper DTSTART:20260303 SEQUENCE:1 | SUMMARY:Odd DTSTART:03/04/2026 | SUMMARY:Odder DTSTART:20260304 RRULE:W1")}, &Zones{}) {
+	for _, p := range Split([]*contentline.Component{parseCompactCalendar("SUMMARY:Paper DTSTART:2026-03-02 | SUMMARY:Paper DTSTART:20260309 | SUMMARY:Glass DTSTART:20260302 | " +
+		"SUMMARY:Paper DTSTART:20260303 SEQUENCE:1 | SUMMARY:Odd DTSTART:03/04/2026 | SUMMARY:Odder DTSTART:20260304 RRULE:W1")}, &ZoneCache{}) {
 		if p.Err != nil {
 			got = append(got, fmt.Sprint(p.Title, " ", p.Err))
 			continue
 		}
-		start := p.Calendar.Parts[0].Get("DTSTART")
-		got = append(got, fmt.Sprint(p.Title, start.Params, ":", start.Value, " ", len(p.Calendar.Parts[0].Get("UID").Value)))
+		start := p.Calendar.Children[0].Get("DTSTART")
+		got = append(got, fmt.Sprint(p.Title, start.RawParams, ":", start.Value, " ", len(p.Calendar.Children[0].Get("UID").Value)))
 	}
 	want := []string{"Odd ical: no date", "Odder ical: no date", "Paper;VALUE=DATE:20260303 1", "Paper;VALUE=DATE:20260309 32", "Glass;VALUE=DATE:20260302 32"}
 	if !slices.Equal(got, want) {
@@ -124,19 +124,19 @@ func FuzzTimesTouchTheirSpan(f *testing.F) {
 		file, _ := os.ReadFile("../testdata/" + name)
 		f.Add(file)
 	}
-	f.Add(calendar("DTSTART:00010101T000000 DURATION:P99999999999WT99999999999H RDATE:99991231T235959Z/00010101,20260401/P1D RRULE:FREQ=YEARLY").Bytes())
-	zones, from := &Zones{}, time.Date(2026, 3, 26, 0, 0, 0, 0, time.UTC)
+	f.Add(parseCompactCalendar("DTSTART:00010101T000000 DURATION:P99999999999WT99999999999H RDATE:99991231T235959Z/00010101,20260401/P1D RRULE:FREQ=YEARLY").Bytes())
+	zones, from := &ZoneCache{}, time.Date(2026, 3, 26, 0, 0, 0, 0, time.UTC)
 	f.Fuzz(func(t *testing.T, file []byte) {
-		parts, _ := contentline.Read(file, 1000)
+		parts, _ := contentline.Parse(file, 1000)
 		for _, p := range Split(parts, zones) {
 			if p.Err != nil {
 				continue
 			}
-			e, err := Read(p.Calendar, zones)
+			e, err := ParseEvent(p.Calendar, zones)
 			if err != nil {
 				t.Fatalf("%v: %s", err, p.Calendar.Bytes())
 			}
-			times, _ := e.Times(from, from.AddDate(0, 1, 0), time.UTC, 50)
+			times, _ := e.Occurrences(from, from.AddDate(0, 1, 0), time.UTC, 50)
 			for _, x := range times {
 				if len(times) > 50 || x.End.Before(x.Start) || x.End.Before(from) || !x.Start.Before(from.AddDate(0, 1, 0)) {
 					t.Fatalf("%d times, one from %v to %v", len(times), x.Start, x.End)
@@ -146,9 +146,9 @@ func FuzzTimesTouchTheirSpan(f *testing.F) {
 	})
 }
 
-func TestWork_IsBoundedForAllEventsTogether(t *testing.T) {
+func TestExpansionBudget_LimitsAllEventsTogether(t *testing.T) {
 	read := func(rule string) *Event {
-		e, err := Read(calendar("DTSTART:19900101T100000Z RRULE:"+rule), &Zones{})
+		e, err := ParseEvent(parseCompactCalendar("DTSTART:19900101T100000Z RRULE:"+rule), &ZoneCache{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -156,14 +156,14 @@ func TestWork_IsBoundedForAllEventsTogether(t *testing.T) {
 	}
 	costly, from := read("FREQ=SECONDLY;COUNT=2000000000"), time.Date(2026, 3, 26, 0, 0, 0, 0, time.UTC)
 	const events = 1000
-	var w Work
+	var w ExpansionBudget
 	for range events {
-		w.Times(costly, from, from.AddDate(0, 0, 7), time.UTC, 100)
+		w.Occurrences(costly, from, from.AddDate(0, 0, 7), time.UTC, 100)
 	}
-	if w.spent < maxTotalWork || w.spent > maxTotalWork+events*minWork {
+	if w.spent < maxTotalWork || w.spent > maxTotalWork+events*minWorkPerEvent {
 		t.Errorf("spent %d of %d", w.spent, maxTotalWork)
 	}
-	if times, all := w.Times(read("FREQ=DAILY"), from, from.AddDate(0, 0, 7), time.UTC, 100); len(times) != 7 || !all {
+	if times, all := w.Occurrences(read("FREQ=DAILY"), from, from.AddDate(0, 0, 7), time.UTC, 100); len(times) != 7 || !all {
 		t.Errorf("an ordinary event after the costly ones: %d times, all: %t", len(times), all)
 	}
 }

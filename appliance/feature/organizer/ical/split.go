@@ -14,154 +14,154 @@ import (
 
 // Why an entry of an export is left out.
 var (
-	// ErrCut says that its end is missing.
-	ErrCut = errors.New("ical: cut short")
-	// ErrDate says that its start, or the rule by which it repeats, cannot be read.
-	ErrDate = errors.New("ical: no date")
+	// ErrTruncated says that its end is missing.
+	ErrTruncated = errors.New("ical: cut short")
+	// ErrInvalidDate says that its start, or the rule by which it repeats, cannot be read.
+	ErrInvalidDate = errors.New("ical: no date")
 )
 
-// Piece is one event of an export.
-type Piece struct {
+// SplitEvent is one event of an export.
+type SplitEvent struct {
 	// Title is for people to know it by; it may be empty.
 	Title string
 	// Calendar is the file of its own: the event, its exceptions and the zones that they name.
-	Calendar *contentline.Part
-	// Err is ErrCut or ErrDate when there is no Calendar.
+	Calendar *contentline.Component
+	// Err is ErrTruncated or ErrInvalidDate when there is no Calendar.
 	Err error
 }
 
 // Split takes the VCALENDARs of an export apart; it changes them. An entry without a UID gets one that
 // follows from what it says, and so does one that has the UID of another event. METHOD is dropped.
-func Split(calendars []*contentline.Part, zones *Zones) (pieces []Piece) {
-	s := splitter{zones: map[string]*contentline.Part{}, at: map[[2]string]int{}, groups: map[string][]*contentline.Part{},
-		iso: regexp.MustCompile(`(\d{4})-(\d\d)-(\d\d)(?:(T\d\d):(\d\d):(\d\d))?`)}
+func Split(calendars []*contentline.Component, zones *ZoneCache) (events []SplitEvent) {
+	s := splitter{zones: map[string]*contentline.Component{}, indexInGroup: map[[2]string]int{}, groups: map[string][]*contentline.Component{},
+		isoDatePattern: regexp.MustCompile(`(\d{4})-(\d\d)-(\d\d)(?:(T\d\d):(\d\d):(\d\d))?`)}
 	for _, c := range calendars {
-		maps.Copy(s.zones, zonesIn(c))
-		r := newReader(c, zones)
-		for _, p := range c.Parts {
+		maps.Copy(s.zones, zonesByTZID(c))
+		r := newEntryParser(c, zones)
+		for _, p := range c.Children {
 			if !IsEntry(p) {
 				continue
 			}
-			s.mend(p)
-			if err := r.judge(p); err != nil {
-				pieces = append(pieces, Piece{Title: short(p.Get("SUMMARY"), maxLine), Err: err})
+			s.normalizeEntry(p)
+			if err := r.validateEntry(p); err != nil {
+				events = append(events, SplitEvent{Title: truncatedText(p.Get("SUMMARY"), maxTitleBytes), Err: err})
 			} else {
-				s.add(p)
+				s.addEntry(p)
 			}
 		}
 	}
-	for _, uid := range s.order {
-		pieces = append(pieces, s.piece(s.groups[uid]))
+	for _, uid := range s.uidOrder {
+		events = append(events, s.buildEvent(s.groups[uid]))
 	}
-	return pieces
+	return events
 }
 
-func (r *reader) judge(p *contentline.Part) error {
-	if p.Cut {
-		return ErrCut
+func (r *entryParser) validateEntry(p *contentline.Component) error {
+	if p.Truncated {
+		return ErrTruncated
 	}
-	if e := r.entry(p); e.flawed || !e.dated && p.Name == "VEVENT" || e.end == nil && p.Get("DTEND").Text() != "" {
-		return ErrDate
+	if e := r.parseEntry(p); e.hasInvalidRule || !e.hasStart && p.Name == "VEVENT" || e.end == nil && p.Get("DTEND").Text() != "" {
+		return ErrInvalidDate
 	}
 	return nil
 }
 
 // A splitter sorts entries by their UIDs.
 type splitter struct {
-	zones  map[string]*contentline.Part
-	order  []string // the UIDs
-	groups map[string][]*contentline.Part
-	at     map[[2]string]int // the place in its group, by UID and RECURRENCE-ID
-	iso    *regexp.Regexp    // a date with the dashes and colons that scripts put into it
+	zones          map[string]*contentline.Component
+	uidOrder       []string // the UIDs
+	groups         map[string][]*contentline.Component
+	indexInGroup   map[[2]string]int // the place in its group, by UID and RECURRENCE-ID
+	isoDatePattern *regexp.Regexp    // a date with the dashes and colons that scripts put into it
 }
 
-// mend gives an entry the form on which apps insist.
-func (s *splitter) mend(p *contentline.Part) {
+// normalizeEntry gives an entry the form on which apps insist.
+func (s *splitter) normalizeEntry(p *contentline.Component) {
 	for i, l := range p.Props {
 		if !slices.Contains([]string{"DTSTART", "DTEND", "DUE", "RECURRENCE-ID", "EXDATE", "RDATE", "DTSTAMP"}, l.Name) {
 			continue
 		}
 		if l.Value = strings.ToUpper(strings.TrimSpace(l.Value)); strings.Contains(l.Value, "-") {
-			l.Value = s.iso.ReplaceAllString(l.Value, "$1$2$3$4$5$6")
+			l.Value = s.isoDatePattern.ReplaceAllString(l.Value, "$1$2$3$4$5$6")
 		}
-		if t, ok := readStamp(l.Value, nil); ok && t.date && l.Param("VALUE") == "" && l.Name != "DTSTAMP" {
-			l.Params += ";VALUE=DATE"
+		if t, ok := parseDateTime(l.Value, nil); ok && t.isDateOnly && l.ParamValue("VALUE") == "" && l.Name != "DTSTAMP" {
+			l.RawParams += ";VALUE=DATE"
 		}
 		p.Props[i] = l
 	}
 	if p.Get("UID").Text() == "" {
-		p.Set("UID", p.Sum())
+		p.Set("UID", p.ContentHash())
 	}
 	if p.Get("DTSTAMP").Text() == "" {
 		p.Set("DTSTAMP", cmp.Or(p.Get("LAST-MODIFIED").Text(), "19700101T000000Z"))
 	}
 }
 
-// add puts an entry into its group. Of two versions of one entry the newer stays.
-func (s *splitter) add(p *contentline.Part) {
+// addEntry puts an entry into its group. Of two versions of one entry the newer stays.
+func (s *splitter) addEntry(p *contentline.Component) {
 	uid := p.Get("UID").Text()
 	key, group := [2]string{uid, p.Get("RECURRENCE-ID").Value}, s.groups[uid]
-	i, taken := s.at[key]
+	i, taken := s.indexInGroup[key]
 	switch {
-	case len(group) > 0 && group[0].Name != p.Name, taken && !versions(group[i], p):
-		p.Set("UID", contentline.Hash(uid, p.Name, p.Get("DTSTART").Value, p.Get("SUMMARY").Text()))
-		s.add(p)
+	case len(group) > 0 && group[0].Name != p.Name, taken && !isSameEvent(group[i], p):
+		p.Set("UID", contentline.HashLines(uid, p.Name, p.Get("DTSTART").Value, p.Get("SUMMARY").Text()))
+		s.addEntry(p)
 	case taken:
-		if compare(p, group[i]) >= 0 {
+		if compareRevisions(p, group[i]) >= 0 {
 			group[i] = p
 		}
 	default:
 		if len(group) == 0 {
-			s.order = append(s.order, uid)
+			s.uidOrder = append(s.uidOrder, uid)
 		}
-		s.at[key], s.groups[uid] = len(group), append(group, p)
+		s.indexInGroup[key], s.groups[uid] = len(group), append(group, p)
 	}
 }
 
-// versions reports whether two entries of one UID are the same event. Some programs give all events one UID.
-func versions(a, b *contentline.Part) bool {
+// isSameEvent reports whether two entries of one UID are the same event. Some programs give all events one UID.
+func isSameEvent(a, b *contentline.Component) bool {
 	same := func(name string) bool { return a.Get(name).Text() == b.Get(name).Text() }
 	return a.Get("RECURRENCE-ID").Name != "" || same("SUMMARY") && (same("DTSTART") || !same("SEQUENCE"))
 }
 
-// compare tells which of two entries says that it was changed later.
-func compare(a, b *contentline.Part) int {
-	sequence := func(p *contentline.Part) int { n, _ := strconv.Atoi(p.Get("SEQUENCE").Text()); return n }
-	return cmp.Or(cmp.Compare(sequence(a), sequence(b)), cmp.Compare(changed(a), changed(b)))
+// compareRevisions tells which of two entries says that it was changed later.
+func compareRevisions(a, b *contentline.Component) int {
+	sequence := func(p *contentline.Component) int { n, _ := strconv.Atoi(p.Get("SEQUENCE").Text()); return n }
+	return cmp.Or(cmp.Compare(sequence(a), sequence(b)), cmp.Compare(lastModified(a), lastModified(b)))
 }
 
-func changed(p *contentline.Part) string {
+func lastModified(p *contentline.Component) string {
 	return cmp.Or(p.Get("LAST-MODIFIED").Text(), p.Get("DTSTAMP").Text())
 }
 
-func (s *splitter) piece(group []*contentline.Part) Piece {
-	slices.SortStableFunc(group, func(a, b *contentline.Part) int {
+func (s *splitter) buildEvent(group []*contentline.Component) SplitEvent {
+	slices.SortStableFunc(group, func(a, b *contentline.Component) int {
 		return cmp.Compare(a.Get("RECURRENCE-ID").Value, b.Get("RECURRENCE-ID").Value)
 	})
-	c := &contentline.Part{Name: "VCALENDAR", Props: []contentline.Prop{{Name: "VERSION", Value: "2.0"}, {Name: "PRODID", Value: "-//redhen//import//EN"}}}
+	c := &contentline.Component{Name: "VCALENDAR", Props: []contentline.Property{{Name: "VERSION", Value: "2.0"}, {Name: "PRODID", Value: "-//redhen//import//EN"}}}
 	for _, p := range group {
 		for _, l := range p.Props {
-			if id := l.Param("TZID"); id != "" && s.zones[id] != nil && !slices.Contains(c.Parts, s.zones[id]) {
-				c.Parts = append(c.Parts, s.zones[id])
+			if id := l.ParamValue("TZID"); id != "" && s.zones[id] != nil && !slices.Contains(c.Children, s.zones[id]) {
+				c.Children = append(c.Children, s.zones[id])
 			}
 		}
 	}
-	c.Parts = append(c.Parts, group...)
-	return Piece{Title: short(group[0].Get("SUMMARY"), maxLine), Calendar: c}
+	c.Children = append(c.Children, group...)
+	return SplitEvent{Title: truncatedText(group[0].Get("SUMMARY"), maxTitleBytes), Calendar: c}
 }
 
-// Replaces reports whether the calendar of one event has news for another of the same UID: it says
+// ShouldReplace reports whether the calendar of one event has news for another of the same UID: it says
 // something else, and the other was not changed later.
-func Replaces(came, here *contentline.Part) bool {
-	entries := func(c *contentline.Part) *contentline.Part {
-		return &contentline.Part{Parts: slices.DeleteFunc(slices.Clone(c.Parts), func(p *contentline.Part) bool { return !IsEntry(p) })}
+func ShouldReplace(incoming, existing *contentline.Component) bool {
+	entries := func(c *contentline.Component) *contentline.Component {
+		return &contentline.Component{Children: slices.DeleteFunc(slices.Clone(c.Children), func(p *contentline.Component) bool { return !IsEntry(p) })}
 	}
-	last := func(c *contentline.Part) (at string) {
-		for _, p := range c.Parts {
-			at = max(at, changed(p))
+	last := func(c *contentline.Component) (at string) {
+		for _, p := range c.Children {
+			at = max(at, lastModified(p))
 		}
 		return at
 	}
-	came, here = entries(came), entries(here)
-	return came.Sum() != here.Sum() && last(came) >= last(here)
+	incoming, existing = entries(incoming), entries(existing)
+	return incoming.ContentHash() != existing.ContentHash() && last(incoming) >= last(existing)
 }

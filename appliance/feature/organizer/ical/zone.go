@@ -13,33 +13,33 @@ import (
 //go:embed windows.txt
 var windowsZones string
 
-// maxZones is more than IANA has names.
-const maxZones = 1000
+// maxCachedZones is more than IANA has names.
+const maxCachedZones = 1000
 
-// Zones finds time zones by their names, and has all events share them. The zero value is ready.
-type Zones struct {
-	mu    sync.Mutex // guards known
-	known map[string]*time.Location
+// ZoneCache finds time zones by their names, and has all events share them. The zero value is ready.
+type ZoneCache struct {
+	mu     sync.Mutex // guards known
+	byName map[string]*time.Location
 }
 
-// Named returns the zone that a TZID names, nil when it is unknown. It takes the names of IANA, also
+// Lookup returns the zone that a TZID names, nil when it is unknown. It takes the names of IANA, also
 // behind a path as in "/mozilla.org/20050126_1/Europe/Berlin", and those of Windows.
-func (z *Zones) Named(id string) *time.Location {
+func (z *ZoneCache) Lookup(id string) *time.Location {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	loc, ok := z.known[id]
+	loc, ok := z.byName[id]
 	if ok || len(id) > 200 {
 		return loc
 	}
-	if z.known == nil || len(z.known) >= maxZones {
-		z.known = map[string]*time.Location{}
+	if z.byName == nil || len(z.byName) >= maxCachedZones {
+		z.byName = map[string]*time.Location{}
 	}
-	loc = load(id)
-	z.known[strings.Clone(id)] = loc
+	loc = loadLocation(id)
+	z.byName[strings.Clone(id)] = loc
 	return loc
 }
 
-func load(id string) *time.Location {
+func loadLocation(id string) *time.Location {
 	if _, rest, ok := strings.Cut(windowsZones, "\n"+id+"="); ok {
 		id, _, _ = strings.Cut(rest, "\n")
 	}
@@ -54,41 +54,41 @@ func load(id string) *time.Location {
 }
 
 // A zone is one that is known by name, or else the rules that its file brings.
-type zone struct {
-	loc     *time.Location
-	seasons []season
+type timeZone struct {
+	loc         *time.Location
+	observances []observance
 }
 
 // A season is a STANDARD or DAYLIGHT of a VTIMEZONE.
-type season struct {
-	from, to time.Duration // ahead of UTC, before and in it
-	start    time.Time     // on the wall, as the others
-	dates    []time.Time
-	rules    []rrule.Rule
+type observance struct {
+	offsetFrom, offsetTo time.Duration // ahead of UTC, before and in it
+	start                time.Time     // on the wall, as the others
+	onsetDates           []time.Time
+	rules                []rrule.Rule
 }
 
-// ahead returns how far the wall is ahead of UTC at a moment.
-func (z *zone) ahead(t time.Time, budget *rrule.Budget) time.Duration {
+// utcOffset returns how far the wall is ahead of UTC at a moment.
+func (z *timeZone) utcOffset(t time.Time, budget *rrule.Budget) time.Duration {
 	if z.loc != nil {
 		_, seconds := t.In(z.loc).Zone()
 		return time.Duration(seconds) * time.Second
 	}
-	ahead, latest, found := z.seasons[0].from, time.Time{}, false
-	for _, s := range z.seasons {
-		if !budget.Spend(1 + len(s.dates)) {
+	offset, latest, found := z.observances[0].offsetFrom, time.Time{}, false
+	for _, s := range z.observances {
+		if !budget.Spend(1 + len(s.onsetDates)) {
 			break
 		}
-		if began, ok := s.lastBegan(t.UTC().Add(s.from), budget); ok && (!found || began.After(latest)) {
-			ahead, latest, found = s.to, began, true
+		if onset, ok := s.lastOnset(t.UTC().Add(s.offsetFrom), budget); ok && (!found || onset.After(latest)) {
+			offset, latest, found = s.offsetTo, onset, true
 		}
 	}
-	return ahead
+	return offset
 }
 
-// lastBegan returns when the season last began, at a time on the wall or before.
-func (s season) lastBegan(wall time.Time, budget *rrule.Budget) (last time.Time, ok bool) {
+// lastOnset returns when the season last began, at a time on the wall or before.
+func (s observance) lastOnset(wall time.Time, budget *rrule.Budget) (last time.Time, ok bool) {
 	last = s.start
-	for _, t := range s.dates {
+	for _, t := range s.onsetDates {
 		if t.After(last) && !t.After(wall) {
 			last = t
 		}
@@ -107,31 +107,31 @@ func (s season) lastBegan(wall time.Time, budget *rrule.Budget) (last time.Time,
 	return last, !last.After(wall)
 }
 
-// moment returns when the wall shows a time. Of one that it shows twice the first is meant, and
+// toInstant returns when the wall shows a time. Of one that it shows twice the first is meant, and
 // one that it skips is read by the clock before the change (RFC 5545 §3.3.5).
-func (z *zone) moment(wall time.Time, budget *rrule.Budget) time.Time {
-	before, after := z.ahead(wall.Add(-day), budget), z.ahead(wall.Add(day), budget)
-	if before != after && z.ahead(wall.Add(-before), budget) != before && z.ahead(wall.Add(-after), budget) == after {
+func (z *timeZone) toInstant(wall time.Time, budget *rrule.Budget) time.Time {
+	before, after := z.utcOffset(wall.Add(-day), budget), z.utcOffset(wall.Add(day), budget)
+	if before != after && z.utcOffset(wall.Add(-before), budget) != before && z.utcOffset(wall.Add(-after), budget) == after {
 		return wall.Add(-after)
 	}
 	return wall.Add(-before)
 }
 
-// seasonsOf reads a VTIMEZONE.
-func seasonsOf(p *contentline.Part) (all []season) {
-	for _, in := range p.Parts {
-		from, ok1 := readOffset(in.Get("TZOFFSETFROM").Text())
-		to, ok2 := readOffset(in.Get("TZOFFSETTO").Text())
-		start, ok3 := readStamp(in.Get("DTSTART").Text(), nil)
+// parseObservances reads a VTIMEZONE.
+func parseObservances(p *contentline.Component) (all []observance) {
+	for _, child := range p.Children {
+		from, ok1 := parseUTCOffset(child.Get("TZOFFSETFROM").Text())
+		to, ok2 := parseUTCOffset(child.Get("TZOFFSETTO").Text())
+		start, ok3 := parseDateTime(child.Get("DTSTART").Text(), nil)
 		if !ok1 || !ok2 || !ok3 {
 			continue
 		}
-		s := season{from: from, to: to, start: start.wall}
-		s.rules, _ = rulesOf(in, &zone{loc: time.FixedZone("", int(from.Seconds()))})
-		for _, l := range in.All("RDATE") {
+		s := observance{offsetFrom: from, offsetTo: to, start: start.wallClock}
+		s.rules, _ = parseRules(child, &timeZone{loc: time.FixedZone("", int(from.Seconds()))})
+		for _, l := range child.GetAll("RDATE") {
 			for text := range strings.SplitSeq(l.Value, ",") {
-				if d, ok := readStamp(text, nil); ok {
-					s.dates = append(s.dates, d.wall)
+				if d, ok := parseDateTime(text, nil); ok {
+					s.onsetDates = append(s.onsetDates, d.wallClock)
 				}
 			}
 		}
@@ -140,7 +140,7 @@ func seasonsOf(p *contentline.Part) (all []season) {
 	return all
 }
 
-func readOffset(text string) (time.Duration, bool) {
+func parseUTCOffset(text string) (time.Duration, bool) {
 	for _, layout := range []string{"-0700", "-070000", "-07:00"} {
 		if t, err := time.Parse(layout, text); err == nil {
 			_, seconds := t.Zone()

@@ -19,15 +19,15 @@ type Card struct {
 	// Organisation has its departments behind it, with commas.
 	Organisation string
 	// Phones, Mails and Addresses are in the order of the card; an address has its lines with commas between them.
-	Phones, Mails, Addresses []Detail
+	Phones, Emails, Addresses []ContactMethod
 	// Birthday is zero when there is none.
 	Birthday Birthday
-	// Group says that it is no contact, but a list of them.
-	Group bool
+	// IsGroup says that it is no contact, but a list of them.
+	IsGroup bool
 }
 
-// Detail is one way to reach somebody.
-type Detail struct {
+// ContactMethod is one way to reach somebody.
+type ContactMethod struct {
 	// Kind is "mobile", "fax", "home", "work" or empty: a key, not a word for people.
 	Kind  string
 	Value string
@@ -40,48 +40,48 @@ type Birthday struct {
 	Day   int
 }
 
-// Read returns what a VCARD of any version says.
-func Read(p *contentline.Part) Card {
+// ParseCard returns what a VCARD of any version says.
+func ParseCard(p *contentline.Component) Card {
 	c := Card{
-		Organisation: join(", ", p.Get("ORG").Fields(0)...),
-		Phones:       details(p, "TEL", func(l contentline.Prop) string { return strings.TrimPrefix(l.Text(), "tel:") }),
-		Mails:        details(p, "EMAIL", contentline.Prop.Text),
-		Addresses:    details(p, "ADR", address),
-		Birthday:     birthday(p.Get("BDAY")),
-		Group:        strings.EqualFold(cmp.Or(p.Get("KIND").Text(), p.Get("X-ADDRESSBOOKSERVER-KIND").Text()), "group"),
+		Organisation: joinNonEmpty(", ", p.Get("ORG").Fields(0)...),
+		Phones:       contactMethods(p, "TEL", func(l contentline.Property) string { return strings.TrimPrefix(l.Text(), "tel:") }),
+		Emails:       contactMethods(p, "EMAIL", contentline.Property.Text),
+		Addresses:    contactMethods(p, "ADR", formatAddress),
+		Birthday:     parseBirthday(p.Get("BDAY")),
+		IsGroup:      strings.EqualFold(cmp.Or(p.Get("KIND").Text(), p.Get("X-ADDRESSBOOKSERVER-KIND").Text()), "group"),
 	}
 	n := p.Get("N").Fields(5)
-	c.Name = cmp.Or(p.Get("FN").Text(), join(" ", n[3], n[1], n[2], n[0], n[4]), p.Get("NICKNAME").Text(), c.Organisation)
-	for _, d := range slices.Concat(c.Mails, c.Phones) {
+	c.Name = cmp.Or(p.Get("FN").Text(), joinNonEmpty(" ", n[3], n[1], n[2], n[0], n[4]), p.Get("NICKNAME").Text(), c.Organisation)
+	for _, d := range slices.Concat(c.Emails, c.Phones) {
 		c.Name = cmp.Or(c.Name, d.Value)
 	}
 	return c
 }
 
-// Weight is about how many bytes of memory the card takes.
-func (c Card) Weight() int {
+// MemorySize is about how many bytes of memory the card takes.
+func (c Card) MemorySize() int {
 	n := 200 + len(c.Name) + len(c.Organisation)
-	for _, d := range slices.Concat(c.Phones, c.Mails, c.Addresses) {
+	for _, d := range slices.Concat(c.Phones, c.Emails, c.Addresses) {
 		n += 50 + len(d.Value)
 	}
 	return n
 }
 
-func join(between string, texts ...string) string {
-	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), between)
+func joinNonEmpty(sep string, texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), sep)
 }
 
-func details(p *contentline.Part, name string, text func(contentline.Prop) string) (all []Detail) {
-	for _, l := range p.All(name) {
+func contactMethods(p *contentline.Component, name string, text func(contentline.Property) string) (all []ContactMethod) {
+	for _, l := range p.GetAll(name) {
 		if value := text(l); value != "" {
-			all = append(all, Detail{kindOf(l), value})
+			all = append(all, ContactMethod{contactMethodKind(l), value})
 		}
 	}
 	return all
 }
 
-func kindOf(l contentline.Prop) string {
-	types := strings.Split(strings.ToLower(l.Param("TYPE")+","+l.Param("")), ",")
+func contactMethodKind(l contentline.Property) string {
+	types := strings.Split(strings.ToLower(l.ParamValue("TYPE")+","+l.ParamValue("")), ",")
 	for _, k := range [][2]string{{"cell", "mobile"}, {"iphone", "mobile"}, {"fax", "fax"}, {"home", "home"}, {"work", "work"}} {
 		if slices.Contains(types, k[0]) {
 			return k[1]
@@ -90,14 +90,14 @@ func kindOf(l contentline.Prop) string {
 	return ""
 }
 
-// address puts the street first and the postal code before the town; no order is right in all countries.
-func address(l contentline.Prop) string {
+// formatAddress puts the street first and the postal code before the town; no order is right in all countries.
+func formatAddress(l contentline.Property) string {
 	f := l.Fields(7)
-	return join(", ", strings.Split(join("\n", f[2], f[1], f[0], join(" ", f[5], f[3]), f[4], f[6]), "\n")...)
+	return joinNonEmpty(", ", strings.Split(joinNonEmpty("\n", f[2], f[1], f[0], joinNonEmpty(" ", f[5], f[3]), f[4], f[6]), "\n")...)
 }
 
-// birthday reads 1980-04-12, 19800412 and --0412, also with a time. Apple writes 1604 for a year that is not known.
-func birthday(l contentline.Prop) Birthday {
+// parseBirthday reads 1980-04-12, 19800412 and --0412, also with a time. Apple writes 1604 for a year that is not known.
+func parseBirthday(l contentline.Property) Birthday {
 	text, _, _ := strings.Cut(l.Text(), "T")
 	if rest, ok := strings.CutPrefix(text, "--"); ok {
 		text = "1604" + rest
@@ -107,7 +107,7 @@ func birthday(l contentline.Prop) Birthday {
 		return Birthday{}
 	}
 	b := Birthday{t.Year(), t.Month(), t.Day()}
-	if b.Year == 1604 || strconv.Itoa(b.Year) == l.Param("X-APPLE-OMIT-YEAR") {
+	if b.Year == 1604 || strconv.Itoa(b.Year) == l.ParamValue("X-APPLE-OMIT-YEAR") {
 		b.Year = 0
 	}
 	return b

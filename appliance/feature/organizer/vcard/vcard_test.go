@@ -10,19 +10,19 @@ import (
 	"redhen/appliance/feature/organizer/contentline"
 )
 
-func read(file string) []*contentline.Part {
-	parts, _ := contentline.Read([]byte(file), 1000)
+func parseComponents(file string) []*contentline.Component {
+	parts, _ := contentline.Parse([]byte(file), 1000)
 	return parts
 }
 
-func TestACardOfAndroidBecomesOneOfToday(t *testing.T) {
+func TestNormalize_UpgradesAndroidCard(t *testing.T) {
 	file, err := os.ReadFile("../testdata/android.vcf")
 	if err != nil {
 		t.Fatal(err)
 	}
 	var got string
-	for _, p := range read(string(file)) {
-		Renew(p)
+	for _, p := range parseComponents(string(file)) {
+		Normalize(p)
 		got += strings.NewReplacer("\r\n ", "", "\r\n", "\n").Replace(string(p.Bytes()))
 	}
 	want := `BEGIN:VCARD
@@ -50,9 +50,9 @@ END:VCARD
 	}
 }
 
-func TestCardsOfOneUIDStayTwoUnlessTheyAreTheSame(t *testing.T) {
+func TestPrepareImport_SeparatesDistinctCardsWithSameUID(t *testing.T) {
 	card := func(name string) string { return "BEGIN:VCARD\nVERSION:3.0\nUID:1\nFN:" + name + "\nEND:VCARD\n" }
-	got := Split(read(card("Ann") + card("Ben") + card("Ann") + card("Ben")))
+	got := PrepareImport(parseComponents(card("Ann") + card("Ben") + card("Ann") + card("Ben")))
 	if len(got) != 2 || got[0].Get("UID").Text() != "1" || got[1].Get("UID").Text() == "1" {
 		t.Errorf("got %d cards: %+v", len(got), got)
 	}

@@ -12,11 +12,11 @@ import (
 // Key names a version of a file, at every box.
 type Key uint64
 
-// KeyOf returns the key of a version.
-func KeyOf(v catalog.WriteID) Key {
-	var room [96]byte
-	sum := sha256.Sum256(be.AppendUint64(be.AppendUint64(append(room[:0], v.Box...), v.Inc), v.Seq))
-	return Key(be.Uint64(sum[:]))
+// KeyForVersion returns the key of a version.
+func KeyForVersion(v catalog.WriteID) Key {
+	var buf [96]byte
+	sum := sha256.Sum256(bigEndian.AppendUint64(bigEndian.AppendUint64(append(buf[:0], v.Box...), v.Incarnation), v.Seq))
+	return Key(bigEndian.Uint64(sum[:]))
 }
 
 // String returns 16 hex digits.
@@ -27,80 +27,80 @@ type State uint8
 
 // The states. They are stored and sent.
 const (
-	Waits   State = iota // it is still to be made
-	Printed              // it was made
-	None                 // none can be made
-	dropped              // in a record: the entry is no more
+	StatePending     State = iota // it is still to be made
+	StateGenerated                // it was made
+	StateUnavailable              // none can be made
+	stateTombstone                // in a record: the entry is no more
 )
 
 // Entry is what the bytes of a version tell. It is small: a box has one for each photo in memory.
 type Entry struct {
-	// Content is equal for equal bytes.
-	Content uint64
-	// When is the date of package taken, in seconds since 1970; zero for none.
-	When int64
-	// Length is that of a film, in milliseconds.
-	Length uint32
+	// ContentHash is equal for equal bytes.
+	ContentHash uint64
+	// TakenUnix is the date of package taken, in seconds since 1970; zero for none.
+	TakenUnix int64
+	// DurationMillis is that of a film, in milliseconds.
+	DurationMillis uint32
 	// Width and Height are those of the upright picture; zero when not known.
 	Width, Height uint16
 
-	place place
-	gone  uint32 // when it was first missed in the space, in minutes since 1970; zero: it is there
+	extent       fileExtent
+	missingSince uint32 // when it was first missed in the space, in minutes since 1970; zero: it is there
 
-	// Universal says that When is UTC, not the clock on a wall.
-	Universal bool
-	State     State
-	// Tried is the edition of the decoders that found None; zero when none of them was for it.
-	Tried uint8
+	// IsUTC says that When is UTC, not the clock on a wall.
+	IsUTC bool
+	State State
+	// DecoderVersion is the edition of the decoders that found None; zero when none of them was for it.
+	DecoderVersion uint8
 }
 
-func (e Entry) unprinted() Entry {
-	e.State, e.place = Waits, place{}
+func (e Entry) withoutThumbnail() Entry {
+	e.State, e.extent = StatePending, fileExtent{}
 	return e
 }
 
 // RecordSize is the length of an entry with its key, on the disk and between boxes.
 const RecordSize = 64
 
-const format = 1
+const recordFormat = 1
 
-var be = binary.BigEndian
+var bigEndian = binary.BigEndian
 
 func checksum(b []byte) uint32 { return crc32.ChecksumIEEE(b) }
 
-// Append appends the record of an entry for another box.
-func Append(b []byte, key Key, e Entry) []byte {
-	e.place, e.gone = place{}, 0
+// AppendEntry appends the record of an entry for another box.
+func AppendEntry(b []byte, key Key, e Entry) []byte {
+	e.extent, e.missingSince = fileExtent{}, 0
 	return appendRecord(b, key, e)
 }
 
-// Parse reads what Append wrote.
-func Parse(b []byte) (key Key, e Entry, ok bool) {
-	key, e, ok = parse(b)
-	e.place, e.gone = place{}, 0
-	return key, e, ok && e.State != dropped
+// ParseEntry reads what Append wrote.
+func ParseEntry(b []byte) (key Key, e Entry, ok bool) {
+	key, e, ok = parseRecord(b)
+	e.extent, e.missingSince = fileExtent{}, 0
+	return key, e, ok && e.State != stateTombstone
 }
 
 func appendRecord(b []byte, key Key, e Entry) []byte {
 	r := make([]byte, 4, RecordSize)
-	if r[0], r[1], r[2] = format, byte(e.State), e.Tried; e.Universal {
+	if r[0], r[1], r[2] = recordFormat, byte(e.State), e.DecoderVersion; e.IsUTC {
 		r[3] = 1
 	}
-	r = be.AppendUint64(be.AppendUint64(be.AppendUint64(r, uint64(key)), e.Content), uint64(e.When))
-	r = be.AppendUint16(be.AppendUint16(be.AppendUint32(r, e.Length), e.Width), e.Height)
-	r = be.AppendUint32(be.AppendUint32(be.AppendUint32(r, e.place.at), e.place.size), e.gone)
+	r = bigEndian.AppendUint64(bigEndian.AppendUint64(bigEndian.AppendUint64(r, uint64(key)), e.ContentHash), uint64(e.TakenUnix))
+	r = bigEndian.AppendUint16(bigEndian.AppendUint16(bigEndian.AppendUint32(r, e.DurationMillis), e.Width), e.Height)
+	r = bigEndian.AppendUint32(bigEndian.AppendUint32(bigEndian.AppendUint32(r, e.extent.blockOffset), e.extent.size), e.missingSince)
 	r = r[:RecordSize-4] // the rest is for later releases
-	return append(b, be.AppendUint32(r, checksum(r))...)
+	return append(b, bigEndian.AppendUint32(r, checksum(r))...)
 }
 
-func parse(b []byte) (key Key, e Entry, ok bool) {
-	if len(b) < RecordSize || b[0] != format || State(b[1]) > dropped || checksum(b[:RecordSize-4]) != be.Uint32(b[RecordSize-4:]) {
+func parseRecord(b []byte) (key Key, e Entry, ok bool) {
+	if len(b) < RecordSize || b[0] != recordFormat || State(b[1]) > stateTombstone || checksum(b[:RecordSize-4]) != bigEndian.Uint32(b[RecordSize-4:]) {
 		return 0, Entry{}, false
 	}
 	e = Entry{
-		State: State(b[1]), Tried: b[2], Universal: b[3]&1 == 1, Content: be.Uint64(b[12:]), When: int64(be.Uint64(b[20:])),
-		Length: be.Uint32(b[28:]), Width: be.Uint16(b[32:]), Height: be.Uint16(b[34:]),
-		place: place{be.Uint32(b[36:]), be.Uint32(b[40:])}, gone: be.Uint32(b[44:]),
+		State: State(b[1]), DecoderVersion: b[2], IsUTC: b[3]&1 == 1, ContentHash: bigEndian.Uint64(b[12:]), TakenUnix: int64(bigEndian.Uint64(b[20:])),
+		DurationMillis: bigEndian.Uint32(b[28:]), Width: bigEndian.Uint16(b[32:]), Height: bigEndian.Uint16(b[34:]),
+		extent: fileExtent{bigEndian.Uint32(b[36:]), bigEndian.Uint32(b[40:])}, missingSince: bigEndian.Uint32(b[44:]),
 	}
-	return Key(be.Uint64(b[4:])), e, e.place.size <= MaxJPEG
+	return Key(bigEndian.Uint64(b[4:])), e, e.extent.size <= MaxThumbnailBytes
 }

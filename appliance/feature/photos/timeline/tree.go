@@ -22,41 +22,41 @@ const FavouriteProp = "{http://owncloud.org/ns}favorite"
 
 // Tree is what the names of a space say about its photos. It does not change.
 type Tree struct {
-	top     *folder
+	root    *folderNode
 	changed <-chan struct{} // closed when the space may no longer be so
 }
 
-// folder is shared by all trees in which nothing below it has changed.
-type folder struct {
-	path    string
-	digest  catalog.Digest
-	files   []file    // photos and films, by name
-	folders []*folder // by path
+// folderNode is shared by all trees in which nothing below it has changed.
+type folderNode struct {
+	path       string
+	digest     catalog.Digest
+	files      []mediaFile   // photos and films, by name
+	subfolders []*folderNode // by path
 }
 
-// file is kept small: there is one for each photo.
-type file struct {
-	name    string
-	key     thumbstore.Key
-	size    int64
-	date    int64 // in seconds since 1970
-	partner int32 // the photo in the folder of which it may be the film or the raw file; -1: none
-	kind    photometa.Kind
-	dated   Source // Said, Named or Changed
-	starred bool
+// mediaFile is kept small: there is one for each photo.
+type mediaFile struct {
+	name        string
+	key         thumbstore.Key
+	size        int64
+	dateUnix    int64 // in seconds since 1970
+	companionOf int32 // the photo in the folder of which it may be the film or the raw file; -1: none
+	kind        photometa.MediaKind
+	dateSource  DateSource // Said, Named or Changed
+	starred     bool
 }
 
-// Read returns the tree of a space. Of an earlier one, which may be nil, it keeps the folders
+// ReadTree returns the tree of a space. Of an earlier one, which may be nil, it keeps the folders
 // whose digests are the same; it returns that one when nothing has changed.
-func Read(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
+func ReadTree(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
 	changed := fs.Changed()
 	info, err := fs.Stat(ctx, "/")
 	if err != nil {
 		return nil, err
 	}
-	var old *folder
+	var old *folderNode
 	if earlier != nil {
-		if old = earlier.top; old.digest == info.Digest && (old.sure() || earlier.changed == changed) {
+		if old = earlier.root; old.digest == info.Digest && (old.hasDigest() || earlier.changed == changed) {
 			return earlier, nil
 		}
 	}
@@ -67,124 +67,124 @@ func Read(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
 	return &Tree{top, changed}, nil
 }
 
-// Sure reports whether the space has digests. Without, only what this box sees changes a tree.
-func (t *Tree) Sure() bool { return t.top.sure() }
+// HasDigests reports whether the space has digests. Without, only what this box sees changes a tree.
+func (t *Tree) HasDigests() bool { return t.root.hasDigest() }
 
-func (f *folder) sure() bool { return f.digest != catalog.Digest{} }
+func (f *folderNode) hasDigest() bool { return f.digest != catalog.Digest{} }
 
-func readFolder(ctx context.Context, fs *space.FS, dir space.Info, old *folder) (*folder, error) {
-	if old != nil && old.sure() && old.digest == dir.Digest {
+func readFolder(ctx context.Context, fs *space.FS, dir space.Info, old *folderNode) (*folderNode, error) {
+	if old != nil && old.hasDigest() && old.digest == dir.Digest {
 		return old, nil
 	}
-	f := &folder{path: dir.Path, digest: dir.Digest}
-	below, err := f.list(ctx, fs)
+	f := &folderNode{path: dir.Path, digest: dir.Digest}
+	subdirs, err := f.loadFiles(ctx, fs)
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrNotDirectory) {
-		return &folder{path: dir.Path}, nil // it went just now
+		return &folderNode{path: dir.Path}, nil // it went just now
 	} else if err != nil {
 		return nil, err
 	}
-	for _, info := range below {
-		sub, err := readFolder(ctx, fs, info, old.sub(info.Path))
+	for _, info := range subdirs {
+		sub, err := readFolder(ctx, fs, info, old.subfolder(info.Path))
 		if err != nil {
 			return nil, err
 		}
-		f.folders = append(f.folders, sub)
+		f.subfolders = append(f.subfolders, sub)
 	}
-	slices.SortFunc(f.folders, func(a, b *folder) int { return strings.Compare(a.path, b.path) })
+	slices.SortFunc(f.subfolders, func(a, b *folderNode) int { return strings.Compare(a.path, b.path) })
 	return f, nil
 }
 
-// list reads the files of a folder, and returns the folders in it that may have photos.
-func (f *folder) list(ctx context.Context, fs *space.FS) (below []space.Info, _ error) {
+// loadFiles reads the files of a folder, and returns the folders in it that may have photos.
+func (f *folderNode) loadFiles(ctx context.Context, fs *space.FS) (subdirs []space.Info, _ error) {
 	all, err := fs.List(ctx, f.path)
 	for _, info := range all {
-		if k := photometa.KindOf(info.Name); info.Dir && !passedOver(info) {
-			below = append(below, info)
-		} else if !info.Dir && k != photometa.None && info.Size > 0 {
-			f.files = append(f.files, fileOf(info, k))
+		if k := photometa.KindOf(info.Name); info.IsDir && !isIgnoredFolder(info) {
+			subdirs = append(subdirs, info)
+		} else if !info.IsDir && k != photometa.NotMedia && info.Size > 0 {
+			f.files = append(f.files, newMediaFile(info, k))
 		}
 	}
 	f.files = slices.Clone(f.files) // without room to grow
-	slices.SortFunc(f.files, func(a, b file) int { return strings.Compare(a.name, b.name) })
-	f.pair()
-	return below, err
+	slices.SortFunc(f.files, func(a, b mediaFile) int { return strings.Compare(a.name, b.name) })
+	f.linkCompanions()
+	return subdirs, err
 }
 
-// passedOver reports whether a folder has no photos of people: it is hidden, or a program's own.
-func passedOver(dir space.Info) bool {
+// isIgnoredFolder reports whether a folder has no photos of people: it is hidden, or a program's own.
+func isIgnoredFolder(dir space.Info) bool {
 	name := strings.ToLower(dir.Name)
-	return strings.HasPrefix(name, ".") || filetype.Leftover(name) || dir.Path == "/Calendars" || dir.Path == "/Contacts" ||
+	return strings.HasPrefix(name, ".") || filetype.IsSystemFile(name) || dir.Path == "/Calendars" || dir.Path == "/Contacts" ||
 		strings.HasSuffix(name, ".lrdata") || strings.HasPrefix(name, "appdata_") ||
 		slices.Contains([]string{"#recycle", "#snapshot", "@recycle", "@__thumb", "node_modules", "ipod photo cache"}, name) ||
 		strings.HasSuffix(strings.ToLower(dir.Path), ".photoslibrary/resources")
 }
 
-func fileOf(info space.Info, k photometa.Kind) file {
+func newMediaFile(info space.Info, k photometa.MediaKind) mediaFile {
 	_, star, _ := strings.Cut(string(info.Props[FavouriteProp]), "\n")
 	star = strings.TrimSpace(star)
-	f := file{
-		name: info.Name, key: thumbstore.KeyOf(info.Version), size: info.Size, partner: -1, kind: k,
-		date: info.ModTime.Unix(), dated: Changed, starred: star == "1" || star == "true",
+	f := mediaFile{
+		name: info.Name, key: thumbstore.KeyForVersion(info.Version), size: info.Size, companionOf: -1, kind: k,
+		dateUnix: info.ModTime.Unix(), dateSource: DateFromModTime, starred: star == "1" || star == "true",
 	}
-	if t, ok := photometa.Parse(info.Props[photometa.Prop]); ok {
-		f.date, f.dated = t.Unix(), Said
-	} else if t, ok := photometa.OfName(info.Name); ok {
-		f.date, f.dated = t.Unix(), Named
+	if t, ok := photometa.ParseTakenAt(info.Props[photometa.TakenAtProp]); ok {
+		f.dateUnix, f.dateSource = t.Unix(), DateSetExplicitly
+	} else if t, ok := photometa.DateFromName(info.Name); ok {
+		f.dateUnix, f.dateSource = t.Unix(), DateFromFileName
 	} else if info.ModTime.IsZero() {
-		f.date = info.Created.Unix()
+		f.dateUnix = info.Created.Unix()
 	}
 	return f
 }
 
-// maxLive is the size of the largest film that belongs to a photo.
-const maxLive = 32 << 20
+// maxLiveVideoBytes is the size of the largest film that belongs to a photo.
+const maxLiveVideoBytes = 32 << 20
 
-// pair finds the films and raw files that are named as a photo is: IMG_1.MOV and
+// linkCompanions finds the films and raw files that are named as a photo is: IMG_1.MOV and
 // IMG_1_HEIC.MOV as IMG_1.HEIC, IMG_1.DNG as IMG_1.JPG.
-func (f *folder) pair() {
-	if !slices.ContainsFunc(f.files, func(x file) bool { return x.kind != photometa.Still }) {
+func (f *folderNode) linkCompanions() {
+	if !slices.ContainsFunc(f.files, func(x mediaFile) bool { return x.kind != photometa.StillPhoto }) {
 		return
 	}
 	stills := map[string]int32{}
 	for i, x := range slices.Backward(f.files) {
-		if x.kind == photometa.Still {
-			stills[stem(x.name)] = int32(i)
+		if x.kind == photometa.StillPhoto {
+			stills[fileStem(x.name)] = int32(i)
 			stills[strings.ToLower(strings.ReplaceAll(x.name, ".", "_"))] = int32(i)
 		}
 	}
 	for i, x := range f.files {
-		if still, ok := stills[stem(x.name)]; ok && (x.kind == photometa.Raw || x.kind == photometa.Film && x.size <= maxLive) {
-			f.files[i].partner = still
+		if still, ok := stills[fileStem(x.name)]; ok && (x.kind == photometa.RawPhoto || x.kind == photometa.Video && x.size <= maxLiveVideoBytes) {
+			f.files[i].companionOf = still
 		}
 	}
 }
 
-// stem is a name without its ending, and without what a Pixel puts before that: ".RAW-01.COVER".
-func stem(name string) string {
+// fileStem is a name without its ending, and without what a Pixel puts before that: ".RAW-01.COVER".
+func fileStem(name string) string {
 	name, _, _ = strings.Cut(strings.ToLower(strings.TrimSuffix(name, path.Ext(name))), ".raw-0")
 	return name
 }
 
-// sub returns a folder in f, which may be nil, or nil.
-func (f *folder) sub(path string) *folder {
+// subfolder returns a folder in f, which may be nil, or nil.
+func (f *folderNode) subfolder(path string) *folderNode {
 	if f == nil {
 		return nil
 	}
-	if i, ok := slices.BinarySearchFunc(f.folders, path, func(x *folder, p string) int { return strings.Compare(x.path, p) }); ok {
-		return f.folders[i]
+	if i, ok := slices.BinarySearchFunc(f.subfolders, path, func(x *folderNode, p string) int { return strings.Compare(x.path, p) }); ok {
+		return f.subfolders[i]
 	}
 	return nil
 }
 
-// all goes through a folder and those below it.
-func (f *folder) all(yield func(*folder) bool) bool {
-	return yield(f) && !slices.ContainsFunc(f.folders, func(sub *folder) bool { return !sub.all(yield) })
+// walk goes through a folder and those below it.
+func (f *folderNode) walk(yield func(*folderNode) bool) bool {
+	return yield(f) && !slices.ContainsFunc(f.subfolders, func(sub *folderNode) bool { return !sub.walk(yield) })
 }
 
-// folders goes through those that have photos.
-func (t *Tree) folders() iter.Seq[*folder] {
-	return func(yield func(*folder) bool) {
-		t.top.all(func(f *folder) bool { return len(f.files) == 0 || yield(f) })
+// photoFolders goes through those that have photos.
+func (t *Tree) photoFolders() iter.Seq[*folderNode] {
+	return func(yield func(*folderNode) bool) {
+		t.root.walk(func(f *folderNode) bool { return len(f.files) == 0 || yield(f) })
 	}
 }
 
@@ -194,11 +194,13 @@ type File struct {
 	Key  thumbstore.Key
 }
 
-func (f *folder) file(i int32) File { return File{space.Join(f.path, f.files[i].name), f.files[i].key} }
+func (f *folderNode) fileAt(i int32) File {
+	return File{space.Join(f.path, f.files[i].name), f.files[i].key}
+}
 
 // Keys returns those of all files, sorted.
 func (t *Tree) Keys() (keys []thumbstore.Key) {
-	for f := range t.folders() {
+	for f := range t.photoFolders() {
 		for _, x := range f.files {
 			keys = append(keys, x.key)
 		}
@@ -207,6 +209,6 @@ func (t *Tree) Keys() (keys []thumbstore.Key) {
 	return keys
 }
 
-func wall(seconds int64, zone *time.Location) int64 {
-	return photometa.Wall(time.Unix(seconds, 0).In(zone)).Unix()
+func toWallClock(seconds int64, zone *time.Location) int64 {
+	return photometa.WallClockAsUTC(time.Unix(seconds, 0).In(zone)).Unix()
 }

@@ -24,22 +24,22 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// pages are the texts of files by their names.
-type pages map[string]string
+// siteFiles are the texts of files by their names.
+type siteFiles map[string]string
 
-func (p pages) source() draft.Source {
+func (p siteFiles) source() draft.Source {
 	all := fstest.MapFS{}
 	for name, text := range p {
 		all[name] = &fstest.MapFile{Data: []byte(text)}
 	}
-	return draft.Files(all)
+	return draft.FromFS(all)
 }
 
-func edition(text string) pages {
-	return pages{"index.md": text, "news/a.md": text, "news/old/b.md": text}
+func siteWithText(text string) siteFiles {
+	return siteFiles{"index.md": text, "news/a.md": text, "news/old/b.md": text}
 }
 
-func (p pages) with(name, text string) pages {
+func (p siteFiles) with(name, text string) siteFiles {
 	p = maps.Clone(p)
 	if p[name] = text; text == "" {
 		delete(p, name)
@@ -47,45 +47,47 @@ func (p pages) with(name, text string) pages {
 	return p
 }
 
-// maker is somebody at a site.
-type maker struct {
-	draft.Draft
+// testEditor is somebody at a site.
+type testEditor struct {
+	draft.Publisher
 	t   testing.TB
 	ctx context.Context
 	fs  *space.FS
 }
 
-func makerAt(t testing.TB, fs *space.FS) maker { return maker{draft.Of(fs), t, t.Context(), fs} }
-
-func makerOf(t testing.TB, store space.Store, who ident.AccountID) maker {
-	return makerAt(t, space.New(space.Config{Store: site.Files(store), Account: who}))
+func editorForFS(t testing.TB, fs *space.FS) testEditor {
+	return testEditor{draft.NewPublisher(fs), t, t.Context(), fs}
 }
 
-func (m maker) must(err error) {
+func editorForStore(t testing.TB, store space.Store, who ident.AccountID) testEditor {
+	return editorForFS(t, space.New(space.Config{Store: site.HideWorkFiles(store), Account: who}))
+}
+
+func (m testEditor) must(err error) {
 	m.t.Helper()
 	if err != nil {
 		m.t.Fatal(err)
 	}
 }
 
-func (m maker) did(r draft.Result, err error) draft.Result {
+func (m testEditor) mustResult(r draft.Result, err error) draft.Result {
 	m.t.Helper()
 	m.must(err)
 	return r
 }
 
-func (m maker) state() draft.State {
+func (m testEditor) mustState() draft.State {
 	m.t.Helper()
 	s, err := m.State(m.ctx)
 	m.must(err)
 	return s
 }
 
-// put writes a file and the folders above it; an empty text removes it.
-func (m maker) put(p, text string) {
+// putFile writes a file and the folders above it; an empty text removes it.
+func (m testEditor) putFile(p, text string) {
 	m.t.Helper()
 	dir, _ := space.Split(p)
-	_, err := m.fs.ArriveFolder(m.ctx, dir)
+	_, err := m.fs.EnsureFolder(m.ctx, dir)
 	if m.must(err); text == "" {
 		_, err = m.fs.Remove(m.ctx, p, space.WriteOptions{})
 	} else {
@@ -94,9 +96,9 @@ func (m maker) put(p, text string) {
 	m.must(err)
 }
 
-func (m maker) read(dir string) pages {
+func (m testEditor) readFolder(dir string) siteFiles {
 	m.t.Helper()
-	all := pages{}
+	all := siteFiles{}
 	for info, err := range m.fs.Find(m.ctx, dir, catalog.Query{}) {
 		if errors.Is(err, space.ErrNotFound) {
 			return nil
@@ -111,244 +113,244 @@ func (m maker) read(dir string) pages {
 	return all
 }
 
-// has wants a folder to be one of some.
-func (m maker) has(dir string, wants ...pages) {
+// assertFolder wants a folder to be one of some.
+func (m testEditor) assertFolder(dir string, wants ...siteFiles) {
 	m.t.Helper()
-	if got := m.read(dir); !slices.ContainsFunc(wants, func(p pages) bool { return maps.Equal(p, got) }) {
+	if got := m.readFolder(dir); !slices.ContainsFunc(wants, func(p siteFiles) bool { return maps.Equal(p, got) }) {
 		m.t.Fatalf("%s has %q; want one of %q", dir, got, wants)
 	}
 }
 
-// tidy wants people to see only some folders at the top, and nothing among the removed.
-func (m maker) tidy(top ...string) {
+// assertNoLeftovers wants people to see only some folders at the top, and nothing among the removed.
+func (m testEditor) assertNoLeftovers(top ...string) {
 	m.t.Helper()
 	list, err := m.fs.List(m.ctx, "/")
 	m.must(err)
-	gone, _, err := m.fs.Removed(m.ctx, "", 10)
+	trashed, _, err := m.fs.ListTrash(m.ctx, "", 10)
 	m.must(err)
-	if !slices.EqualFunc(list, top, func(i space.Info, p string) bool { return i.Path == p }) || len(gone) > 0 {
-		m.t.Errorf("at the top: %v\nremoved: %v", list, gone)
+	if !slices.EqualFunc(list, top, func(i space.Info, p string) bool { return i.Path == p }) || len(trashed) > 0 {
+		m.t.Errorf("at the top: %v\nremoved: %v", list, trashed)
 	}
 }
 
-func TestPublishAndUndoAgainAndAgain(t *testing.T) {
-	m := makerOf(t, spacetest.New(t), "ada")
-	if _, err := m.Undo(m.ctx, ""); !strings.Contains(space.Explain(err).What, "No earlier version") {
+func TestPublisher_RepeatedPublishAndUndo(t *testing.T) {
+	m := editorForStore(t, spacetest.New(t), "ada")
+	if _, err := m.Undo(m.ctx, ""); !strings.Contains(space.ExplainError(err).Problem, "No earlier version") {
 		t.Errorf("nothing to undo: %v", err)
 	}
-	one, two := edition("one"), edition("one").with("index.md", "two")
-	m.did(m.Replace(m.ctx, one.source()))
-	m.must(m.Begin(m.ctx))
-	if s := m.state(); !s.Drafted || s.Differs || s.By != "ada" || s.Files != 3 || !s.Front {
+	one, two := siteWithText("one"), siteWithText("one").with("index.md", "two")
+	m.mustResult(m.PublishSource(m.ctx, one.source()))
+	m.must(m.BeginDraft(m.ctx))
+	if s := m.mustState(); !s.HasDraft || s.DraftDiffers || s.PublishedBy != "ada" || s.FileCount != 3 || !s.HasIndexPage {
 		t.Errorf("a fresh draft: %+v", s)
 	}
-	m.put("/next/index.md", "two")
-	m.must(m.Begin(m.ctx))
-	if m.has(site.Public, one); !m.state().Differs {
+	m.putFile("/next/index.md", "two")
+	m.must(m.BeginDraft(m.ctx))
+	if m.assertFolder(site.PublicDir, one); !m.mustState().DraftDiffers {
 		t.Error("the draft does not differ")
 	}
-	if m.did(m.Publish(m.ctx)).Same || !m.did(m.Publish(m.ctx)).Same || !m.did(m.Replace(m.ctx, two.source())).Same {
+	if m.mustResult(m.Publish(m.ctx)).Unchanged || !m.mustResult(m.Publish(m.ctx)).Unchanged || !m.mustResult(m.PublishSource(m.ctx, two.source())).Unchanged {
 		t.Error("what came twice was not done once")
 	}
-	first := m.state().Mark
+	first := m.mustState().VersionToken
 	for i := range 6 {
-		s := m.state()
-		if !s.CanUndo || s.Drafted || s.Undone != (i > 0) {
+		s := m.mustState()
+		if !s.CanUndo || s.HasDraft || s.LastChangeWasUndo != (i > 0) {
 			t.Fatalf("%d: %+v", i, s)
 		}
-		m.did(m.Undo(m.ctx, s.Mark))
-		m.did(m.Undo(m.ctx, s.Mark))
-		m.has(site.Public, []pages{one, two}[i%2])
+		m.mustResult(m.Undo(m.ctx, s.VersionToken))
+		m.mustResult(m.Undo(m.ctx, s.VersionToken))
+		m.assertFolder(site.PublicDir, []siteFiles{one, two}[i%2])
 	}
 	if _, err := m.Undo(m.ctx, first); !errors.Is(err, space.ErrPrecondition) {
 		t.Errorf("an old form: %v", err)
 	}
-	m.tidy(site.Public)
-	m.put(site.Public, "")
-	if gone, _, _ := m.fs.Removed(m.ctx, "", 10); len(gone) != 1 {
-		t.Errorf("a folder that a person removed is to come back; the removed: %v", gone)
+	m.assertNoLeftovers(site.PublicDir)
+	m.putFile(site.PublicDir, "")
+	if trashed, _, _ := m.fs.ListTrash(m.ctx, "", 10); len(trashed) != 1 {
+		t.Errorf("a folder that a person removed is to come back; the removed: %v", trashed)
 	}
 }
 
-func TestWhatWasPutIntoPublicMeanwhileStays(t *testing.T) {
-	m := makerOf(t, spacetest.New(t), "ada")
-	m.did(m.Replace(m.ctx, pages{"both": "0", "theirs": "0", "mine": "0", "they removed": "0", "I removed": "0", "alike": "0"}.source()))
-	m.must(m.Begin(m.ctx))
-	for p, text := range (pages{
+func TestPublish_MergesChangesToPublishedFiles(t *testing.T) {
+	m := editorForStore(t, spacetest.New(t), "ada")
+	m.mustResult(m.PublishSource(m.ctx, siteFiles{"both": "0", "theirs": "0", "mine": "0", "they removed": "0", "I removed": "0", "alike": "0"}.source()))
+	m.must(m.BeginDraft(m.ctx))
+	for p, text := range (siteFiles{
 		"/public/both": "1", "/public/theirs": "1", "/public/they removed": "", "/public/new/deep/a": "1", "/public/alike": "1", "/public/Case": "1",
 		"/next/both": "2", "/next/mine": "2", "/next/I removed": "", "/next/alike": "1", "/next/case": "2",
 	}) {
-		m.put(p, text)
+		m.putFile(p, text)
 	}
-	before := m.read(site.Public)
-	r := m.did(m.Publish(m.ctx))
-	m.has(site.Public, pages{"both": "2", "theirs": "1", "mine": "2", "new/deep/a": "1", "alike": "1", "case": "2"})
-	if diff := cmp.Diff([][]string{{"new/deep/a", "theirs", "they removed"}, {"both", "Case"}}, [][]string{r.Carried, r.Replaced}); diff != "" {
+	before := m.readFolder(site.PublicDir)
+	r := m.mustResult(m.Publish(m.ctx))
+	m.assertFolder(site.PublicDir, siteFiles{"both": "2", "theirs": "1", "mine": "2", "new/deep/a": "1", "alike": "1", "case": "2"})
+	if diff := cmp.Diff([][]string{{"new/deep/a", "theirs", "they removed"}, {"both", "Case"}}, [][]string{r.Merged, r.Overwritten}); diff != "" {
 		t.Error(diff)
 	}
-	m.did(m.Undo(m.ctx, ""))
-	m.has(site.Public, before)
+	m.mustResult(m.Undo(m.ctx, ""))
+	m.assertFolder(site.PublicDir, before)
 
-	m.did(m.Lay(m.ctx, edition("laid").source()))
-	m.put("/public/late", "1")
-	m.did(m.Publish(m.ctx))
-	m.has(site.Public, edition("laid").with("late", "1"))
+	m.mustResult(m.ReplaceDraft(m.ctx, siteWithText("laid").source()))
+	m.putFile("/public/late", "1")
+	m.mustResult(m.Publish(m.ctx))
+	m.assertFolder(site.PublicDir, siteWithText("laid").with("late", "1"))
 }
 
-// hooked calls a function before each write, with its number. An error is the write's.
-type hooked struct {
+// writeHookStore calls a function before each write, with its number. An error is the write's.
+type writeHookStore struct {
 	space.Store
-	n      atomic.Int32
-	before func(n int) error
+	writeCount  atomic.Int32
+	beforeWrite func(writeCount int) error
 }
 
-func (h *hooked) Write(ctx context.Context, by ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
-	if err := h.before(int(h.n.Add(1))); err != nil {
+func (h *writeHookStore) Write(ctx context.Context, by ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
+	if err := h.beforeWrite(int(h.writeCount.Add(1))); err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	return h.Store.Write(ctx, by, op, insist)
+	return h.Store.Write(ctx, by, op, minCopies)
 }
 
-// atEveryWrite has each step taken at a site that showed "old", shows "now" and has the draft "draft", with something in the
+// interfereAtEveryWrite has each step taken at a site that showed "old", shows "now" and has the draft "draft", with something in the
 // way of its first write, then of its second, and so on. Want is what the step publishes.
-func atEveryWrite(t *testing.T, way func(other maker, step func(maker) error, n, at int) error, then func(other maker, step func(maker) error, err error, want pages)) {
-	why := func(_ draft.Result, err error) error { return err }
+func interfereAtEveryWrite(t *testing.T, interfere func(other testEditor, operation func(testEditor) error, n, at int) error, check func(other testEditor, operation func(testEditor) error, err error, want siteFiles)) {
+	errOf := func(_ draft.Result, err error) error { return err }
 	for name, one := range map[string]struct {
-		do   func(m maker, mark string) error
+		do   func(m testEditor, versionToken string) error
 		want string
 	}{
-		"replace": {func(m maker, _ string) error { return why(m.Replace(m.ctx, edition("new").source())) }, "new"},
-		"publish": {func(m maker, _ string) error { return why(m.Publish(m.ctx)) }, "draft"},
-		"undo":    {func(m maker, mark string) error { return why(m.Undo(m.ctx, mark)) }, "old"},
-		"lay":     {func(m maker, _ string) error { return why(m.Lay(m.ctx, edition("new").source())) }, "now"},
-		"begin":   {func(m maker, _ string) error { return m.Begin(m.ctx) }, "now"},
+		"replace": {func(m testEditor, _ string) error { return errOf(m.PublishSource(m.ctx, siteWithText("new").source())) }, "new"},
+		"publish": {func(m testEditor, _ string) error { return errOf(m.Publish(m.ctx)) }, "draft"},
+		"undo":    {func(m testEditor, versionToken string) error { return errOf(m.Undo(m.ctx, versionToken)) }, "old"},
+		"lay":     {func(m testEditor, _ string) error { return errOf(m.ReplaceDraft(m.ctx, siteWithText("new").source())) }, "now"},
+		"begin":   {func(m testEditor, _ string) error { return m.BeginDraft(m.ctx) }, "now"},
 	} {
 		for at, more := 1, true; more; at++ {
 			t.Run(fmt.Sprint(name, at), func(t *testing.T) {
 				store := spacetest.New(t)
-				other := makerOf(t, store, "bert")
-				other.did(other.Replace(other.ctx, edition("old").source()))
-				other.did(other.Replace(other.ctx, edition("now").source()))
+				other := editorForStore(t, store, "bert")
+				other.mustResult(other.PublishSource(other.ctx, siteWithText("old").source()))
+				other.mustResult(other.PublishSource(other.ctx, siteWithText("now").source()))
 				if name != "begin" {
-					other.did(other.Lay(other.ctx, edition("draft").source()))
+					other.mustResult(other.ReplaceDraft(other.ctx, siteWithText("draft").source()))
 				}
-				mark := other.state().Mark
-				step := func(m maker) error { return one.do(m, mark) }
-				h := &hooked{Store: store, before: func(n int) error { return way(other, step, n, at) }}
-				err := step(makerOf(t, h, "ada"))
-				if more = int(h.n.Load()) >= at; more {
-					then(other, step, err, edition(one.want))
+				versionToken := other.mustState().VersionToken
+				operation := func(m testEditor) error { return one.do(m, versionToken) }
+				h := &writeHookStore{Store: store, beforeWrite: func(n int) error { return interfere(other, operation, n, at) }}
+				err := operation(editorForStore(t, h, "ada"))
+				if more = int(h.writeCount.Load()) >= at; more {
+					check(other, operation, err, siteWithText(one.want))
 				}
 			})
 		}
 	}
 }
 
-func TestAStepThatBreaksOffLeavesAWholeSite(t *testing.T) {
-	atEveryWrite(t, func(_ maker, _ func(maker) error, n, at int) error {
+func TestPublisher_InterruptedOperationLeavesCompleteSite(t *testing.T) {
+	interfereAtEveryWrite(t, func(_ testEditor, _ func(testEditor) error, n, at int) error {
 		if n >= at {
 			return space.ErrUnreachable
 		}
 		return nil
-	}, func(m maker, step func(maker) error, _ error, want pages) {
-		m.has(site.Public, edition("now"), want)
-		m.has(site.Next, nil, edition("draft"), edition("new"), edition("now"))
-		if s := m.state(); !s.CanUndo || len(s.Aside) > 0 {
+	}, func(m testEditor, operation func(testEditor) error, _ error, want siteFiles) {
+		m.assertFolder(site.PublicDir, siteWithText("now"), want)
+		m.assertFolder(site.DraftDir, nil, siteWithText("draft"), siteWithText("new"), siteWithText("now"))
+		if s := m.mustState(); !s.CanUndo || len(s.ConflictCopies) > 0 {
 			m.t.Errorf("%+v", s)
 		}
-		m.must(step(m))
-		m.has(site.Public, want)
+		m.must(operation(m))
+		m.assertFolder(site.PublicDir, want)
 	})
 }
 
-func TestAFormThatComesTwiceAtOnceIsDoneOnce(t *testing.T) {
-	atEveryWrite(t, func(other maker, step func(maker) error, n, at int) error {
+func TestPublisher_ConcurrentDuplicateRequestAppliesOnce(t *testing.T) {
+	interfereAtEveryWrite(t, func(other testEditor, operation func(testEditor) error, n, at int) error {
 		if n == at {
-			return step(other)
+			return operation(other)
 		}
 		return nil
-	}, func(m maker, _ func(maker) error, err error, want pages) {
+	}, func(m testEditor, _ func(testEditor) error, err error, want siteFiles) {
 		m.must(err)
-		m.has(site.Public, want)
-		if s := m.state(); len(s.Aside) > 0 {
+		m.assertFolder(site.PublicDir, want)
+		if s := m.mustState(); len(s.ConflictCopies) > 0 {
 			m.t.Errorf("%+v", s)
 		}
 		if want["index.md"] != "now" {
-			m.did(m.Undo(m.ctx, ""))
-			m.has(site.Public, edition("now"))
+			m.mustResult(m.Undo(m.ctx, ""))
+			m.assertFolder(site.PublicDir, siteWithText("now"))
 		}
 	})
 }
 
-func TestOfTwoMakersBothSitesAreKept(t *testing.T) {
-	atEveryWrite(t, func(other maker, _ func(maker) error, n, at int) (err error) {
+func TestPublisher_ConcurrentPublishKeepsBothVersions(t *testing.T) {
+	interfereAtEveryWrite(t, func(other testEditor, _ func(testEditor) error, n, at int) (err error) {
 		if n == at {
-			_, err = other.Replace(other.ctx, edition("bert").source())
+			_, err = other.PublishSource(other.ctx, siteWithText("bert").source())
 		}
 		return err
-	}, func(m maker, _ func(maker) error, err error, want pages) {
-		if s := m.state(); len(s.Aside) > 0 {
+	}, func(m testEditor, _ func(testEditor) error, err error, want siteFiles) {
+		if s := m.mustState(); len(s.ConflictCopies) > 0 {
 			m.t.Errorf("%+v", s)
 		}
 		if want["index.md"] == "now" || want["index.md"] == "old" && errors.Is(err, space.ErrPrecondition) {
-			m.has(site.Public, edition("bert"))
+			m.assertFolder(site.PublicDir, siteWithText("bert"))
 			return
 		}
 		m.must(err)
-		m.has(site.Public, want)
-		m.did(m.Undo(m.ctx, ""))
-		m.has(site.Public, edition("bert"))
+		m.assertFolder(site.PublicDir, want)
+		m.mustResult(m.Undo(m.ctx, ""))
+		m.assertFolder(site.PublicDir, siteWithText("bert"))
 	})
 }
 
-func TestAFileOfTheLastMomentStays(t *testing.T) {
-	atEveryWrite(t, func(other maker, _ func(maker) error, n, at int) (err error) {
+func TestPublish_KeepsFileWrittenDuringPublish(t *testing.T) {
+	interfereAtEveryWrite(t, func(other testEditor, _ func(testEditor) error, n, at int) (err error) {
 		if n == at {
 			_, err = other.fs.Put(other.ctx, "/public/news/late", strings.NewReader("1"), space.PutOptions{})
 		}
 		return err
-	}, func(m maker, _ func(maker) error, err error, want pages) {
+	}, func(m testEditor, _ func(testEditor) error, err error, want siteFiles) {
 		if m.must(err); want["index.md"] == "draft" {
-			m.has(site.Public, want.with("news/late", "1"))
-			m.tidy(site.Public)
-			m.did(m.Undo(m.ctx, ""))
-			m.has(site.Public, edition("now").with("news/late", "1"))
+			m.assertFolder(site.PublicDir, want.with("news/late", "1"))
+			m.assertNoLeftovers(site.PublicDir)
+			m.mustResult(m.Undo(m.ctx, ""))
+			m.assertFolder(site.PublicDir, siteWithText("now").with("news/late", "1"))
 		}
 	})
 }
 
-func TestDiscardingTakesNoSiteThatIsPublishedInThatMoment(t *testing.T) {
+func TestDiscardDraft_SparesConcurrentlyPublishedDraft(t *testing.T) {
 	store := spacetest.New(t)
-	bert := makerOf(t, store, "bert")
-	bert.did(bert.Lay(bert.ctx, edition("draft").source()))
-	ada := makerOf(t, &hooked{Store: store, before: func(int) error { _, err := bert.Publish(bert.ctx); return err }}, "ada")
-	if err := ada.Discard(ada.ctx); !errors.Is(err, space.ErrPrecondition) {
+	bert := editorForStore(t, store, "bert")
+	bert.mustResult(bert.ReplaceDraft(bert.ctx, siteWithText("draft").source()))
+	ada := editorForStore(t, &writeHookStore{Store: store, beforeWrite: func(int) error { _, err := bert.Publish(bert.ctx); return err }}, "ada")
+	if err := ada.DiscardDraft(ada.ctx); !errors.Is(err, space.ErrPrecondition) {
 		t.Errorf("%v; want word of it", err)
 	}
-	bert.has(site.Public, edition("draft"))
+	bert.assertFolder(site.PublicDir, siteWithText("draft"))
 
-	bert.did(bert.Lay(bert.ctx, edition("second").source()))
-	bert.must(bert.Discard(bert.ctx))
-	gone, _, err := bert.fs.Removed(bert.ctx, "", 1)
+	bert.mustResult(bert.ReplaceDraft(bert.ctx, siteWithText("second").source()))
+	bert.must(bert.DiscardDraft(bert.ctx))
+	trashed, _, err := bert.fs.ListTrash(bert.ctx, "", 1)
 	bert.must(err)
-	_, err = bert.fs.Undo(bert.ctx, gone[0].Node, space.WriteOptions{})
+	_, err = bert.fs.RestoreFromTrash(bert.ctx, trashed[0].NodeID, space.WriteOptions{})
 	bert.must(err)
-	bert.must(bert.Resume(bert.ctx, bert.state().Aside[0].Name))
-	bert.has(site.Next, edition("second"))
+	bert.must(bert.RestoreAsDraft(bert.ctx, bert.mustState().ConflictCopies[0].Name))
+	bert.assertFolder(site.DraftDir, siteWithText("second"))
 }
 
-func TestWhatAFireLeftIsSwept(t *testing.T) {
+func TestPublisher_SweepsStaleStagingFolders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := spacetest.New(t)
-		m := makerOf(t, store, "ada")
-		m.did(m.Replace(m.ctx, edition("one").source()))
-		m.must(m.Begin(m.ctx))
-		m.put(site.Work+"left/half", "x")
+		m := editorForStore(t, store, "ada")
+		m.mustResult(m.PublishSource(m.ctx, siteWithText("one").source()))
+		m.must(m.BeginDraft(m.ctx))
+		m.putFile(site.WorkPrefix+"left/half", "x")
 		time.Sleep(13 * time.Hour)
-		m.did(m.Replace(m.ctx, edition("one").with("more", "1").source()))
-		if top, _ := m.fs.List(site.Working(m.ctx), "/"); len(top) != 3 || top[0].Dir {
+		m.mustResult(m.PublishSource(m.ctx, siteWithText("one").with("more", "1").source()))
+		if top, _ := m.fs.List(site.WithWorkAccess(m.ctx), "/"); len(top) != 3 || top[0].IsDir {
 			t.Errorf("%v; want the draft, its base and the site", top)
 		}
-		m.tidy(site.Next, site.Public)
+		m.assertNoLeftovers(site.DraftDir, site.PublicDir)
 	})
 }

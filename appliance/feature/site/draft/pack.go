@@ -6,15 +6,15 @@ import (
 	"io/fs"
 )
 
-// Pack writes a folder as a ZIP for Zip. Of hidden files only the names go along, so that they can be told.
+// WriteZip writes a folder as a ZIP for Zip. Of hidden files only the names go along, so that they can be told.
 // Links to files are followed.
-func Pack(w io.Writer, folder fs.FS) error {
+func WriteZip(w io.Writer, folder fs.FS) error {
 	z := zip.NewWriter(w)
 	err := fs.WalkDir(folder, ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || name == "." {
 			return err
 		}
-		if part, _ := hidden(name); part != "" {
+		if part, _ := hiddenPrefix(name); part != "" {
 			if _, err = z.Create(name); err == nil && e.IsDir() {
 				return fs.SkipDir
 			}
@@ -23,7 +23,7 @@ func Pack(w io.Writer, folder fs.FS) error {
 		if e.IsDir() {
 			return nil
 		}
-		return packFile(z, folder, name)
+		return addZipFile(z, folder, name)
 	})
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func Pack(w io.Writer, folder fs.FS) error {
 	return z.Close()
 }
 
-func packFile(z *zip.Writer, folder fs.FS, name string) error {
+func addZipFile(z *zip.Writer, folder fs.FS, name string) error {
 	head := &zip.FileHeader{Name: name}
 	info, err := fs.Stat(folder, name)
 	if err != nil {
@@ -47,7 +47,7 @@ func packFile(z *zip.Writer, folder fs.FS, name string) error {
 		return err
 	}
 	defer file.Close()
-	head.Modified = orNow(info.ModTime())
+	head.Modified = timeOrNow(info.ModTime())
 	body, err := z.CreateHeader(head)
 	if err == nil {
 		_, err = io.Copy(body, file)

@@ -13,26 +13,26 @@ import (
 
 // Source is what a site is made of. It is read once.
 type Source struct {
-	read func(context.Context, *space.FS) (*bundle, error)
+	read func(context.Context, *space.FS) (*sourceContents, error)
 }
 
-// bundle is a source, sorted out.
-type bundle struct {
+// sourceContents is a source, sorted out.
+type sourceContents struct {
 	// pages is for visitors. Only an export has the others: records are all else, by their names from the top of the space.
-	pages, next, records plan
-	export               bool
-	leftOut              []string
-	unveiled             names
+	pages, draft, records folderPlan
+	isExport              bool
+	skippedHidden         []string
+	unredactable          nameCollector
 }
 
-// Files is a starter: all its files, as they are.
-func Files(all fs.FS) Source {
-	return Source{func(_ context.Context, to *space.FS) (*bundle, error) {
-		b := new(bundle)
+// FromFS is a starter: all its files, as they are.
+func FromFS(all fs.FS) Source {
+	return Source{func(_ context.Context, to *space.FS) (*sourceContents, error) {
+		b := new(sourceContents)
 		err := fs.WalkDir(all, ".", func(name string, e fs.DirEntry, err error) error {
 			if err == nil && !e.IsDir() {
-				b.pages.files = append(b.pages.files, file{name: name, put: func(ctx context.Context, p string) error {
-					return putOpened(ctx, to, p, func() (io.ReadCloser, error) { return all.Open(name) })
+				b.pages.files = append(b.pages.files, plannedFile{name: name, writeTo: func(ctx context.Context, p string) error {
+					return putFromOpener(ctx, to, p, func() (io.ReadCloser, error) { return all.Open(name) })
 				}})
 			}
 			return err
@@ -40,21 +40,21 @@ func Files(all fs.FS) Source {
 		if err != nil {
 			return nil, err
 		}
-		return b, b.check()
+		return b, b.validate()
 	}}
 }
 
-func putOpened(ctx context.Context, to *space.FS, p string, open func() (io.ReadCloser, error)) error {
+func putFromOpener(ctx context.Context, to *space.FS, p string, open func() (io.ReadCloser, error)) error {
 	r, err := open()
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	c, err := to.Keep(ctx, r)
+	c, err := to.Stage(ctx, r)
 	if err != nil {
 		return err
 	}
-	return putKept(ctx, to, p, c, time.Time{})
+	return putStaged(ctx, to, p, c, time.Time{})
 }
 
 // isPage reports whether a name is that of a page.
@@ -66,7 +66,7 @@ func isPage(name string) bool {
 	return false
 }
 
-// isFront reports whether a path from the top is that of the front page.
-func isFront(name string) bool {
+// isIndexPage reports whether a path from the top is that of the front page.
+func isIndexPage(name string) bool {
 	return isPage(name) && strings.EqualFold(strings.TrimSuffix(name, path.Ext(name)), "index")
 }

@@ -17,8 +17,8 @@ import (
 	"redhen/appliance/files/space/spacetest"
 )
 
-// zipOf packs files, each with its last name as its text. Change may alter what the list says of one.
-func zipOf(t testing.TB, change func(*zip.FileHeader), names ...string) []byte {
+// buildZip packs files, each with its last name as its text. Change may alter what the list says of one.
+func buildZip(t testing.TB, change func(*zip.FileHeader), names ...string) []byte {
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
 	var heads []*zip.FileHeader
@@ -38,19 +38,19 @@ func zipOf(t testing.TB, change func(*zip.FileHeader), names ...string) []byte {
 	return b.Bytes()
 }
 
-func dropOf(all pages) draft.Source {
+func uploadSource(all siteFiles) draft.Source {
 	names := slices.Sorted(maps.Keys(all))
-	return draft.Drop(func() (d draft.Dropped, err error) {
+	return draft.FromUpload(func() (d draft.UploadedFile, err error) {
 		if len(names) == 0 {
 			return d, io.EOF
 		}
-		d, names = draft.Dropped{Path: names[0], Body: strings.NewReader(all[names[0]])}, names[1:]
+		d, names = draft.UploadedFile{Path: names[0], Body: strings.NewReader(all[names[0]])}, names[1:]
 		return d, nil
 	})
 }
 
-func TestPackedAsPeopleDoItIsTheSameSite(t *testing.T) {
-	want := pages{"index.html": "index.html", "img/a.txt": "a.txt"}
+func TestSource_FindsSiteInCommonLayouts(t *testing.T) {
+	want := siteFiles{"index.html": "index.html", "img/a.txt": "a.txt"}
 	for how, names := range map[string][]string{
 		"plain":     {"index.html", "img/a.txt"},
 		"a Mac":     {"My Site/index.html", "My Site/.DS_Store", "My Site/Icon\r", "My Site/img/a.txt", "__MACOSX/My Site/._index.html"},
@@ -59,31 +59,31 @@ func TestPackedAsPeopleDoItIsTheSameSite(t *testing.T) {
 		"a project": {"p/index.html", "p/package.json", "p/node_modules/x/index.html", "p/dist/index.html", "p/dist/img/a.txt"},
 		"Hugo":      {"hugo.toml", "data/secret.json", "public/index.html", "public/img/a.txt"},
 	} {
-		packed, dropped := zipOf(t, nil, names...), pages{}
+		packed, dropped := buildZip(t, nil, names...), siteFiles{}
 		for _, name := range names {
 			dropped[name] = name[strings.LastIndexAny(name, `/\`)+1:]
 		}
-		for way, src := range map[string]draft.Source{"zip": draft.Zip(bytes.NewReader(packed)), "dropped zip": dropOf(pages{"a.ZIP": string(packed)}), "dropped": dropOf(dropped)} {
-			t.Run(how+", "+way, func(t *testing.T) {
-				m := makerOf(t, spacetest.New(t), "ada")
-				r := m.did(m.Replace(m.ctx, src))
-				m.has(site.Public, want)
-				if m.tidy(site.Public); how == "with dots" && !slices.Equal(r.LeftOut, []string{".env", ".git"}) {
-					t.Errorf("left out: %q", r.LeftOut)
+		for sourceKind, src := range map[string]draft.Source{"zip": draft.FromZip(bytes.NewReader(packed)), "dropped zip": uploadSource(siteFiles{"a.ZIP": string(packed)}), "dropped": uploadSource(dropped)} {
+			t.Run(how+", "+sourceKind, func(t *testing.T) {
+				m := editorForStore(t, spacetest.New(t), "ada")
+				r := m.mustResult(m.PublishSource(m.ctx, src))
+				m.assertFolder(site.PublicDir, want)
+				if m.assertNoLeftovers(site.PublicDir); how == "with dots" && !slices.Equal(r.SkippedHidden, []string{".env", ".git"}) {
+					t.Errorf("left out: %q", r.SkippedHidden)
 				}
 			})
 		}
 	}
-	m := makerOf(t, spacetest.New(t), "ada")
-	m.did(m.Replace(m.ctx, draft.Zip(bytes.NewReader(zipOf(t, nil, "Gr\x81\xe1e.html", ".well-known/a")))))
-	m.has(site.Public, pages{"Grüße.html": "Gr\x81\xe1e.html", "index.html": "Gr\x81\xe1e.html", ".well-known/a": "a"})
+	m := editorForStore(t, spacetest.New(t), "ada")
+	m.mustResult(m.PublishSource(m.ctx, draft.FromZip(bytes.NewReader(buildZip(t, nil, "Gr\x81\xe1e.html", ".well-known/a")))))
+	m.assertFolder(site.PublicDir, siteFiles{"Grüße.html": "Gr\x81\xe1e.html", "index.html": "Gr\x81\xe1e.html", ".well-known/a": "a"})
 }
 
 func badZips(t testing.TB) map[string][]byte {
-	good := zipOf(t, nil, "index.html", "b")
-	odd := func(change func(*zip.FileHeader)) []byte { return zipOf(t, change, "index.html", "b") }
-	lying := bytes.Clone(good) // more comes out than its list says
-	lying[bytes.Index(lying, []byte("PK\x01\x02"))+24] = 1
+	good := buildZip(t, nil, "index.html", "b")
+	withHeader := func(change func(*zip.FileHeader)) []byte { return buildZip(t, change, "index.html", "b") }
+	wrongSize := bytes.Clone(good) // more comes out than its list says
+	wrongSize[bytes.Index(wrongSize, []byte("PK\x01\x02"))+24] = 1
 	many := make([]string, site.MaxFiles+1)
 	for i := range many {
 		many[i] = strings.Repeat("d/", i%3) + "f" + string(rune(0x4e00+i))
@@ -91,98 +91,98 @@ func badZips(t testing.TB) map[string][]byte {
 	return map[string][]byte{
 		"is not a ZIP":          []byte("<html>Please log in"),
 		"its end is missing":    good[:len(good)-30],
-		"is damaged":            odd(func(h *zip.FileHeader) { h.CRC32++ }),
-		"ZIP is damaged":        lying,
-		"1 GB":                  odd(func(h *zip.FileHeader) { h.UncompressedSize64 = 1 << 63 }),
-		"password":              odd(func(h *zip.FileHeader) { h.Flags |= 1 }),
-		"“b” is packed":         odd(func(h *zip.FileHeader) { h.Method = 14 }),
-		"“b” is no file":        odd(func(h *zip.FileHeader) { h.SetMode(fs.ModeSymlink) }),
-		"“a/../../b” points":    zipOf(t, nil, "index.html", `a\..\..\b`),
-		"“/b” points":           zipOf(t, nil, "index.html", "/b"),
-		"“C:/b” points":         zipOf(t, nil, "index.html", `C:\b`),
-		"“A.txt” and “a.txt”":   zipOf(t, nil, "a.txt", "A.txt"),
-		"“img/” and “Img/”":     zipOf(t, nil, "Img/a", "img/b"),
-		"“a/” and “a”":          zipOf(t, nil, "a", "a/b"),
-		"“é” and “é”":           zipOf(t, nil, "é", "e\u0301"),
-		"No file can be called": zipOf(t, nil, strings.Repeat("long", 70)),
-		"no files":              zipOf(t, nil, ".DS_Store"),
-		"5,000 files":           zipOf(t, nil, many...),
+		"is damaged":            withHeader(func(h *zip.FileHeader) { h.CRC32++ }),
+		"ZIP is damaged":        wrongSize,
+		"1 GB":                  withHeader(func(h *zip.FileHeader) { h.UncompressedSize64 = 1 << 63 }),
+		"password":              withHeader(func(h *zip.FileHeader) { h.Flags |= 1 }),
+		"“b” is packed":         withHeader(func(h *zip.FileHeader) { h.Method = 14 }),
+		"“b” is no file":        withHeader(func(h *zip.FileHeader) { h.SetMode(fs.ModeSymlink) }),
+		"“a/../../b” points":    buildZip(t, nil, "index.html", `a\..\..\b`),
+		"“/b” points":           buildZip(t, nil, "index.html", "/b"),
+		"“C:/b” points":         buildZip(t, nil, "index.html", `C:\b`),
+		"“A.txt” and “a.txt”":   buildZip(t, nil, "a.txt", "A.txt"),
+		"“img/” and “Img/”":     buildZip(t, nil, "Img/a", "img/b"),
+		"“a/” and “a”":          buildZip(t, nil, "a", "a/b"),
+		"“é” and “é”":           buildZip(t, nil, "é", "e\u0301"),
+		"No file can be called": buildZip(t, nil, strings.Repeat("long", 70)),
+		"no files":              buildZip(t, nil, ".DS_Store"),
+		"5,000 files":           buildZip(t, nil, many...),
 	}
 }
 
-func TestABadZipIsRefusedInWordsAndChangesNothing(t *testing.T) {
-	m := makerOf(t, spacetest.New(t), "ada")
-	m.did(m.Replace(m.ctx, edition("one").source()))
-	for says, packed := range badZips(t) {
-		if _, err := m.Replace(m.ctx, draft.Zip(bytes.NewReader(packed))); err == nil || !strings.Contains(space.Explain(err).What, says) {
-			t.Errorf("%v: %q; want %q", err, space.Explain(err).What, says)
+func TestFromZip_RejectsBadZipWithMessage(t *testing.T) {
+	m := editorForStore(t, spacetest.New(t), "ada")
+	m.mustResult(m.PublishSource(m.ctx, siteWithText("one").source()))
+	for message, packed := range badZips(t) {
+		if _, err := m.PublishSource(m.ctx, draft.FromZip(bytes.NewReader(packed))); err == nil || !strings.Contains(space.ExplainError(err).Problem, message) {
+			t.Errorf("%v: %q; want %q", err, space.ExplainError(err).Problem, message)
 		}
 	}
-	m.has(site.Public, edition("one"))
-	m.tidy(site.Public)
+	m.assertFolder(site.PublicDir, siteWithText("one"))
+	m.assertNoLeftovers(site.PublicDir)
 }
 
 func FuzzAnyZipIsPublishedOrRefusedInWords(f *testing.F) {
-	f.Add(zipOf(f, nil, "a/index.html", `a\b.jpg`, "a/.git/x"))
-	f.Add(zipOf(f, nil, "public/index.html", "data/a/b.json", "next/c"))
+	f.Add(buildZip(f, nil, "a/index.html", `a\b.jpg`, "a/.git/x"))
+	f.Add(buildZip(f, nil, "public/index.html", "data/a/b.json", "next/c"))
 	f.Fuzz(func(t *testing.T, packed []byte) {
-		m := makerOf(t, spacetest.New(t), "ada")
-		if _, err := m.Replace(m.ctx, draft.Zip(bytes.NewReader(packed))); err != nil {
-			if m.has(site.Public, nil); space.Explain(err).Status == 500 {
+		m := editorForStore(t, spacetest.New(t), "ada")
+		if _, err := m.PublishSource(m.ctx, draft.FromZip(bytes.NewReader(packed))); err != nil {
+			if m.assertFolder(site.PublicDir, nil); space.ExplainError(err).Status == 500 {
 				t.Error(err)
 			}
 		}
 	})
 }
 
-func TestAnAppKeepsItsRecordsAndAnExportBringsThemBack(t *testing.T) {
-	m := makerOf(t, spacetest.New(t), "ada")
-	m.put("/data/updates/a.json", "newer")
-	r := m.did(m.Replace(m.ctx, dropOf(pages{
+func TestPublishSource_KeepsAndRestoresRecords(t *testing.T) {
+	m := editorForStore(t, spacetest.New(t), "ada")
+	m.putFile("/data/updates/a.json", "newer")
+	r := m.mustResult(m.PublishSource(m.ctx, uploadSource(siteFiles{
 		"eggs/start.html": "s", "eggs/pages/index.html": "p", "eggs/public/index.md": "one", "eggs/next/index.md": "two", "eggs/notes.txt": "n",
 		"eggs/data/updates/a.json": "older", "eggs/data/updates/b.json": "b",
 	})))
-	if m.has(site.Public, pages{"index.md": "one"}); r.Records != 2 {
+	if m.assertFolder(site.PublicDir, siteFiles{"index.md": "one"}); r.RestoredRecords != 2 {
 		t.Errorf("%+v", r)
 	}
-	m.has(site.Next, pages{"index.md": "two"})
-	m.did(m.Replace(m.ctx, dropOf(pages{"poll.xdc": string(zipOf(t, nil, "index.html", "manifest.toml", "data/words.json"))})))
-	m.has(site.Public, pages{"index.html": "index.html", "manifest.toml": "manifest.toml", "data/words.json": "words.json"})
-	m.has(site.Data, pages{"updates/a.json": "newer", "updates/b.json": "b"})
-	m.tidy(site.Data, site.Next, "/notes.txt", site.Public)
+	m.assertFolder(site.DraftDir, siteFiles{"index.md": "two"})
+	m.mustResult(m.PublishSource(m.ctx, uploadSource(siteFiles{"poll.xdc": string(buildZip(t, nil, "index.html", "manifest.toml", "data/words.json"))})))
+	m.assertFolder(site.PublicDir, siteFiles{"index.html": "index.html", "manifest.toml": "manifest.toml", "data/words.json": "words.json"})
+	m.assertFolder(site.DataDir, siteFiles{"updates/a.json": "newer", "updates/b.json": "b"})
+	m.assertNoLeftovers(site.DataDir, site.DraftDir, "/notes.txt", site.PublicDir)
 }
 
-func TestNothingPrivateComesAlongWithAFolder(t *testing.T) {
+func TestFromFolder_OmitsPrivateData(t *testing.T) {
 	photo, err := os.ReadFile("../../../media/redact/testdata/still.jpg")
 	if err != nil || !bytes.Contains(photo, []byte("SECRET")) {
 		t.Fatal("the photo tells nothing: ", err)
 	}
-	own, m := makerOf(t, spacetest.New(t), "ada"), makerOf(t, spacetest.New(t), "ada")
-	for name, text := range (pages{"index.md": "one", ".env": "SECRET", "a/.git/config": "SECRET", "hen.jpg": string(photo), "no ending": string(photo), "odd.heic": "SECRET"}) {
-		own.put("/eggs/"+name, text)
+	personal, m := editorForStore(t, spacetest.New(t), "ada"), editorForStore(t, spacetest.New(t), "ada")
+	for name, text := range (siteFiles{"index.md": "one", ".env": "SECRET", "a/.git/config": "SECRET", "hen.jpg": string(photo), "no ending": string(photo), "odd.heic": "SECRET"}) {
+		personal.putFile("/eggs/"+name, text)
 	}
-	r := m.did(m.Replace(m.ctx, draft.Folder(own.fs, "/eggs")))
-	got := m.read(site.Public)
-	if len(got) != 3 || len(got["hen.jpg"]) != len(photo) || !slices.Equal(r.Unveiled, []string{"odd.heic"}) || len(r.LeftOut) != 2 {
+	r := m.mustResult(m.PublishSource(m.ctx, draft.FromFolder(personal.fs, "/eggs")))
+	got := m.readFolder(site.PublicDir)
+	if len(got) != 3 || len(got["hen.jpg"]) != len(photo) || !slices.Equal(r.SkippedUnredactable, []string{"odd.heic"}) || len(r.SkippedHidden) != 2 {
 		t.Errorf("%q, %+v", slices.Collect(maps.Keys(got)), r)
 	}
-	m.did(m.Lay(m.ctx, dropOf(pages{"index.md": "", "hen.jpg": string(photo)})))
-	for name, text := range m.read("/") {
+	m.mustResult(m.ReplaceDraft(m.ctx, uploadSource(siteFiles{"index.md": "", "hen.jpg": string(photo)})))
+	for name, text := range m.readFolder("/") {
 		if strings.Contains(text, "SECRET") {
 			t.Errorf("%s tells", name)
 		}
 	}
-	m.must(m.Discard(m.ctx))
+	m.must(m.DiscardDraft(m.ctx))
 
-	own.put("/eggs/index.md", "private")
-	_, err = own.fs.Move(m.ctx, "/eggs", "/hens", space.MoveOptions{})
+	personal.putFile("/eggs/index.md", "private")
+	_, err = personal.fs.Move(m.ctx, "/eggs", "/hens", space.MoveOptions{})
 	m.must(err)
-	m.must(m.Begin(m.ctx))
-	m.put("/next/more.md", "edited")
-	m.did(m.Publish(m.ctx))
-	m.has(site.Public, got.with("more.md", "edited"))
-	dir, err := m.state().Origin.In(m.ctx, own.fs)
+	m.must(m.BeginDraft(m.ctx))
+	m.putFile("/next/more.md", "edited")
+	m.mustResult(m.Publish(m.ctx))
+	m.assertFolder(site.PublicDir, got.with("more.md", "edited"))
+	dir, err := m.mustState().Origin.Locate(m.ctx, personal.fs)
 	m.must(err)
-	m.did(m.Replace(m.ctx, draft.Folder(own.fs, dir.Path)))
-	m.has(site.Public, got.with("index.md", "private"))
+	m.mustResult(m.PublishSource(m.ctx, draft.FromFolder(personal.fs, dir.Path)))
+	m.assertFolder(site.PublicDir, got.with("index.md", "private"))
 }

@@ -14,23 +14,23 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// tree is a folder with all that is in it, by paths from its top: "img/a.jpg".
-type tree struct {
+// folderTree is a folder with all that is in it, by paths from its top: "img/a.jpg".
+type folderTree struct {
 	path  string
-	top   space.Info // zero when there is no such folder
+	root  space.Info // zero when there is no such folder
 	files map[string]space.Info
 	dirs  []string
 }
 
-func (d Draft) read(ctx context.Context, p string) (tree, error) {
-	t := tree{path: p, files: map[string]space.Info{}}
+func (d Publisher) readTree(ctx context.Context, p string) (folderTree, error) {
+	t := folderTree{path: p, files: map[string]space.Info{}}
 	top, err := d.fs.Stat(ctx, p)
-	if err != nil || !top.Dir {
-		return t, ignore(err, space.ErrNotFound)
+	if err != nil || !top.IsDir {
+		return t, ignoreError(err, space.ErrNotFound)
 	}
-	t.top = top
-	err = walk(ctx, d.fs, p, "", func(name string, info space.Info) (bool, error) {
-		if info.Dir {
+	t.root = top
+	err = walkFolder(ctx, d.fs, p, "", func(name string, info space.Info) (bool, error) {
+		if info.IsDir {
 			t.dirs = append(t.dirs, name)
 		} else {
 			t.files[name] = info
@@ -40,17 +40,17 @@ func (d Draft) read(ctx context.Context, p string) (tree, error) {
 	return t, err
 }
 
-// walk shows what is below a folder, and goes into the folders for which visit says so. One that goes meanwhile is empty.
-func walk(ctx context.Context, fs *space.FS, top, dir string, visit func(name string, info space.Info) (bool, error)) error {
+// walkFolder shows what is below a folder, and goes into the folders for which visit says so. One that goes meanwhile is empty.
+func walkFolder(ctx context.Context, fs *space.FS, top, dir string, visit func(name string, info space.Info) (bool, error)) error {
 	list, err := fs.List(ctx, path.Join(top, dir))
 	if err != nil {
-		return ignore(err, space.ErrNotFound)
+		return ignoreError(err, space.ErrNotFound)
 	}
 	for _, info := range list {
 		name := path.Join(dir, info.Name)
 		enter, err := visit(name, info)
-		if err == nil && enter && info.Dir {
-			err = walk(ctx, fs, top, name, visit)
+		if err == nil && enter && info.IsDir {
+			err = walkFolder(ctx, fs, top, name, visit)
 		}
 		if err != nil {
 			return err
@@ -59,60 +59,62 @@ func walk(ctx context.Context, fs *space.FS, top, dir string, visit func(name st
 	return nil
 }
 
-func (t tree) there() bool           { return t.top.Node != catalog.Root }
-func (t tree) at(name string) string { return t.path + "/" + name }
-func (t tree) names() []string       { return slices.Sorted(maps.Keys(t.files)) }
-func (t tree) front() bool           { return slices.ContainsFunc(t.names(), isFront) }
+func (t folderTree) exists() bool                { return t.root.NodeID != catalog.Root }
+func (t folderTree) fullPath(name string) string { return t.path + "/" + name }
+func (t folderTree) sortedNames() []string       { return slices.Sorted(maps.Keys(t.files)) }
+func (t folderTree) hasIndexPage() bool          { return slices.ContainsFunc(t.sortedNames(), isIndexPage) }
 
-// version is that of a file, empty when there is none.
-func (t tree) version(name string) string { return versionOf(t.files[name]) }
+// fileVersion is that of a file, empty when there is none.
+func (t folderTree) fileVersion(name string) string { return versionOf(t.files[name]) }
 
 func versionOf(file space.Info) string { return strings.Trim(file.ETag(), `"`) }
 
-func (t tree) bytes() (sum int64) {
+func (t folderTree) totalBytes() (sum int64) {
 	for _, info := range t.files {
 		sum += info.Size
 	}
 	return sum
 }
 
-// tell puts its figures into a result.
-func (t tree) tell(r *Result) { r.Files, r.Bytes, r.Front = len(t.files), t.bytes(), t.front() }
+// fillResult puts its figures into a result.
+func (t folderTree) fillResult(r *Result) {
+	r.FileCount, r.Bytes, r.HasIndexPage = len(t.files), t.totalBytes(), t.hasIndexPage()
+}
 
-// equal reports whether two folders have the same files. Copies that the base knows of are not looked at.
-func (d Draft) equal(ctx context.Context, mine, theirs tree, b base) (bool, error) {
+// treesEqual reports whether two folders have the same files. Copies that the base knows of are not looked at.
+func (d Publisher) treesEqual(ctx context.Context, mine, theirs folderTree, b mergeBase) (bool, error) {
 	if !maps.EqualFunc(mine.files, theirs.files, func(a, b space.Info) bool { return a.Size == b.Size }) {
 		return false, nil
 	}
-	differs := errors.New("differs")
-	err := each(ctx, mine.names(), func(ctx context.Context, name string) error {
-		if b[name] == (pair{theirs.version(name), mine.version(name)}) {
+	errDiffers := errors.New("differs")
+	err := forEachConcurrently(ctx, mine.sortedNames(), func(ctx context.Context, name string) error {
+		if b[name] == (versionPair{theirs.fileVersion(name), mine.fileVersion(name)}) {
 			return nil
 		}
-		same, err := d.sameBytes(ctx, mine, theirs, name)
+		same, err := d.haveSameContent(ctx, mine, theirs, name)
 		if err == nil && !same {
-			return differs
+			return errDiffers
 		}
 		return err
 	})
-	return err == nil, ignore(err, differs)
+	return err == nil, ignoreError(err, errDiffers)
 }
 
-// sameBytes reports whether two folders have the same under a name, or both nothing.
-func (d Draft) sameBytes(ctx context.Context, a, b tree, name string) (bool, error) {
-	if a.version(name) == "" || b.version(name) == "" {
-		return a.version(name) == b.version(name), nil
+// haveSameContent reports whether two folders have the same under a name, or both nothing.
+func (d Publisher) haveSameContent(ctx context.Context, a, b folderTree, name string) (bool, error) {
+	if a.fileVersion(name) == "" || b.fileVersion(name) == "" {
+		return a.fileVersion(name) == b.fileVersion(name), nil
 	}
-	x, errA := d.fs.Fingerprint(ctx, a.at(name))
-	y, errB := d.fs.Fingerprint(ctx, b.at(name))
+	x, errA := d.fs.Fingerprint(ctx, a.fullPath(name))
+	y, errB := d.fs.Fingerprint(ctx, b.fullPath(name))
 	err := errors.Join(errA, errB)
-	return err == nil && x == y, ignore(err, space.ErrNotFound)
+	return err == nil && x == y, ignoreError(err, space.ErrNotFound)
 }
 
-// each does something for all, side by side, until the first error.
-func each[T any](ctx context.Context, all []T, do func(context.Context, T) error) error {
+// forEachConcurrently does something for all, side by side, until the first error.
+func forEachConcurrently[T any](ctx context.Context, all []T, do func(context.Context, T) error) error {
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(space.SideBySide)
+	group.SetLimit(space.MaxConcurrentWrites)
 	for _, one := range all {
 		if groupCtx.Err() == nil {
 			group.Go(func() error { return do(groupCtx, one) })
@@ -124,8 +126,8 @@ func each[T any](ctx context.Context, all []T, do func(context.Context, T) error
 	return ctx.Err()
 }
 
-// makeFolders makes some below a top, and those above them, a level at a time.
-func (d Draft) makeFolders(ctx context.Context, top string, dirs []string) error {
+// createFolders makes some below a top, and those above them, a level at a time.
+func (d Publisher) createFolders(ctx context.Context, top string, dirs []string) error {
 	levels := map[int][]string{}
 	seen := map[string]bool{".": true}
 	for _, dir := range dirs {
@@ -136,9 +138,9 @@ func (d Draft) makeFolders(ctx context.Context, top string, dirs []string) error
 		}
 	}
 	for depth := range len(levels) {
-		err := each(ctx, levels[depth], func(ctx context.Context, dir string) error {
+		err := forEachConcurrently(ctx, levels[depth], func(ctx context.Context, dir string) error {
 			_, err := d.fs.Mkdir(ctx, path.Join(top, dir), space.WriteOptions{})
-			return ignore(err, space.ErrExists)
+			return ignoreError(err, space.ErrExists)
 		})
 		if err != nil {
 			return err

@@ -13,124 +13,124 @@ type Stage string
 
 // The stages.
 const (
-	NoCircle  Stage = "no-circle" // the circle has no public name
-	Circles   Stage = "circles"   // it lies in the circle's name
-	TooMany   Stage = "many"
-	Nowhere   Stage = "nowhere"   // it has no address
-	Elsewhere Stage = "elsewhere" // it has one that is not the circle's
-	Unreached Stage = "unreached" // the circle's name leads to no house
-	Coming    Stage = "coming"    // the certificate is on its way
-	Refused   Stage = "refused"   // the authority gave none
-	Working   Stage = "works"
+	StageNoCircleDomain    Stage = "no-circle" // the circle has no public name
+	StageUnderCircleDomain Stage = "circles"   // it lies in the circle's name
+	StageTooManyDomains    Stage = "many"
+	StageNoAddress         Stage = "nowhere"   // it has no address
+	StageWrongAddress      Stage = "elsewhere" // it has one that is not the circle's
+	StageCircleUnreachable Stage = "unreached" // the circle's name leads to no house
+	StageCertPending       Stage = "coming"    // the certificate is on its way
+	StageCertRefused       Stage = "refused"   // the authority gave none
+	StageWorking           Stage = "works"
 )
 
-// statesName is the entry of the vault with what was found last of each domain.
-const statesName = "own/states"
+// statusVaultKey is the entry of the vault with what was found last of each domain.
+const statusVaultKey = "own/states"
 
-// finding is what the box that looks after the domains knows of one.
-type finding struct {
-	Stage Stage `json:"stage"`
-	Since int64 `json:"since"`           // Unix milliseconds
-	Fails int   `json:"fails,omitempty"` // orders in a row
-	Next  int64 `json:"next,omitempty"`  // Unix milliseconds; no order before
+// storedStatus is what the box that looks after the domains knows of one.
+type storedStatus struct {
+	Stage           Stage `json:"stage"`
+	Since           int64 `json:"since"`           // Unix milliseconds
+	FailedOrders    int   `json:"fails,omitempty"` // orders in a row
+	NextOrderMillis int64 `json:"next,omitempty"`  // Unix milliseconds; no order before
 }
 
-func (h *Hosts) findings() map[string]finding {
-	var all map[string]finding
-	if raw, err := h.cfg.Vault.Get(statesName); err != nil || json.Unmarshal(raw, &all) != nil || all == nil {
-		return map[string]finding{}
+func (h *Manager) loadStatuses() map[string]storedStatus {
+	var all map[string]storedStatus
+	if raw, err := h.cfg.Vault.Get(statusVaultKey); err != nil || json.Unmarshal(raw, &all) != nil || all == nil {
+		return map[string]storedStatus{}
 	}
 	return all
 }
 
-// State is what makers are told of an own domain.
-type State struct {
+// DomainState is what makers are told of an own domain.
+type DomainState struct {
 	Domain string
 	Stage  Stage
-	// Works says that visitors reach the site by it now. Trouble says that something is wrong that was not, or that waiting does not mend.
-	Works, Trouble bool
+	// IsReachable says that visitors reach the site by it now. Trouble says that something is wrong that was not, or that waiting does not mend.
+	IsReachable, HasProblem bool
 	// Since is when the stage began, and Next when the authority is asked again; each may be zero.
-	Since, Next time.Time
-	// Record is what to enter where the domain was bought; zero when there is nothing to enter.
-	Record Record
+	Since, NextOrder time.Time
+	// RequiredRecord is what to enter where the domain was bought; zero when there is nothing to enter.
+	RequiredRecord DNSRecord
 }
 
-// Record is a line in the settings of a domain.
-type Record struct {
+// DNSRecord is a line in the settings of a domain.
+type DNSRecord struct {
 	Zone  string // what was bought: eggs.example
 	Name  string // www; "@" for the bare domain
 	Type  string // CNAME; ALIAS for the bare domain, which can have none
 	Value string // the circle's name
 }
 
-// State tells of a domain that a site has.
-func (h *Hosts) State(domain string) State {
-	circle, paper := h.Circle(), h.cfg.Papers.Paper(domain)
-	f, known := h.findings()[domain]
-	s := State{Domain: domain, Stage: f.Stage, Since: timeOf(f.Since), Next: timeOf(f.Next)}
-	valid := time.Now().Before(paper.Ends)
+// DomainState tells of a domain that a site has.
+func (h *Manager) DomainState(domain string) DomainState {
+	circleDomain, cert := h.CircleDomain(), h.cfg.Certs.CertInfo(domain)
+	f, known := h.loadStatuses()[domain]
+	s := DomainState{Domain: domain, Stage: f.Stage, Since: timeFromMillis(f.Since), NextOrder: timeFromMillis(f.NextOrderMillis)}
+	valid := time.Now().Before(cert.Expires)
 	switch {
-	case circle == "":
-		s.Stage = NoCircle
-	case within(domain, circle):
-		s.Stage = Circles
-	case !known && h.leftOut(domain, circle):
-		s.Stage = TooMany
+	case circleDomain == "":
+		s.Stage = StageNoCircleDomain
+	case isWithinDomain(domain, circleDomain):
+		s.Stage = StageUnderCircleDomain
+	case !known && h.isOverDomainLimit(domain, circleDomain):
+		s.Stage = StageTooManyDomains
 	case !known:
-		s.Stage = Nowhere
-	case s.Stage == Working && !valid:
-		s.Stage = Coming
-	case s.Stage == Coming && valid:
-		s.Stage = Working
+		s.Stage = StageNoAddress
+	case s.Stage == StageWorking && !valid:
+		s.Stage = StageCertPending
+	case s.Stage == StageCertPending && valid:
+		s.Stage = StageWorking
 	}
-	s.Works = valid && (s.Stage == Working || s.Stage == Refused)
-	s.Trouble = s.Stage != Working && s.Stage != Coming
-	if s.Stage == Nowhere || s.Stage == Elsewhere {
-		s.Record, s.Trouble = recordOf(domain, circle), !paper.Ends.IsZero()
+	s.IsReachable = valid && (s.Stage == StageWorking || s.Stage == StageCertRefused)
+	s.HasProblem = s.Stage != StageWorking && s.Stage != StageCertPending
+	if s.Stage == StageNoAddress || s.Stage == StageWrongAddress {
+		s.RequiredRecord, s.HasProblem = requiredRecord(domain, circleDomain), !cert.Expires.IsZero()
 	}
 	return s
 }
 
-// leftOut reports whether the circle has as many domains as are looked after, and this is none of them.
-func (h *Hosts) leftOut(domain, circle string) bool {
-	all, _ := h.cfg.Sites.All() // then nothing is known to be
-	there := domainsOf(all, circle)
-	return len(there) == MaxDomains && !slices.Contains(there, domain)
+// isOverDomainLimit reports whether the circle has as many domains as are looked after, and this is none of them.
+func (h *Manager) isOverDomainLimit(domain, circleDomain string) bool {
+	all, _ := h.cfg.Sites.List() // then nothing is known to be
+	maintained := maintainedDomains(all, circleDomain)
+	return len(maintained) == MaxCustomDomains && !slices.Contains(maintained, domain)
 }
 
-func timeOf(ms int64) time.Time {
+func timeFromMillis(ms int64) time.Time {
 	if ms == 0 {
 		return time.Time{}
 	}
 	return time.UnixMilli(ms)
 }
 
-func recordOf(domain, circle string) Record {
-	before, bought := split(domain)
-	if before == "" {
-		return Record{bought, "@", "ALIAS", circle}
+func requiredRecord(domain, circleDomain string) DNSRecord {
+	subdomain, registered := splitDomain(domain)
+	if subdomain == "" {
+		return DNSRecord{registered, "@", "ALIAS", circleDomain}
 	}
-	return Record{bought, before, "CNAME", circle}
+	return DNSRecord{registered, subdomain, "CNAME", circleDomain}
 }
 
-// Say returns the state in sentences: how it stands, and what to do, which may be nothing. Times are told in the zone of now.
-func (s State) Say(w *i18n.Words, now time.Time) (what, do string) {
-	key, r := "hosts.is."+string(s.Stage), s.Record
-	about := []any{
-		"name", Shown(s.Domain), "since", w.When(s.Since, now), "next", w.When(s.Next, now), "most", MaxDomains,
-		"zone", Shown(r.Zone), "label", r.Name, "value", r.Value,
+// Translate returns the state in sentences: how it stands, and what to do, which may be nothing. Times are told in the zone of now.
+func (s DomainState) Translate(w *i18n.Translator, now time.Time) (what, do string) {
+	key, r := "hosts.is."+string(s.Stage), s.RequiredRecord
+	args := []any{
+		"name", DisplayDomain(s.Domain), "since", w.FormatRelativeTime(s.Since, now), "next", w.FormatRelativeTime(s.NextOrder, now), "most", MaxCustomDomains,
+		"zone", DisplayDomain(r.Zone), "label", r.Name, "value", r.Value,
 	}
 	doKey := key + ".do"
 	switch {
-	case s.Stage == Working:
-		return w.Say(key, about...), ""
-	case s.Stage == Refused && s.Works:
+	case s.Stage == StageWorking:
+		return w.Translate(key, args...), ""
+	case s.Stage == StageCertRefused && s.IsReachable:
 		key = "hosts.not-renewed"
 	case r.Type == "ALIAS":
 		doKey = "hosts.bare.do"
 	}
-	if r != (Record{}) && s.Trouble {
+	if r != (DNSRecord{}) && s.HasProblem {
 		key = "hosts.left"
 	}
-	return w.Say(key, about...), w.Say(doKey, about...)
+	return w.Translate(key, args...), w.Translate(doKey, args...)
 }

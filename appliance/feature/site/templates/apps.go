@@ -6,21 +6,21 @@ import (
 )
 
 //go:embed shared.js
-var sharedScript string
+var sharedAppScript string
 
 //go:embed shared.css
-var sharedStyle string
+var sharedAppCSS string
 
-// addShared gives a starter that is an app what all of them have in common.
-func addShared(files fstest.MapFS) {
+// addSharedAppFiles gives a starter that is an app what all of them have in common.
+func addSharedAppFiles(files fstest.MapFS) {
 	if manifest := files["manifest.toml"]; manifest != nil {
-		files["shared.js"] = &fstest.MapFile{Data: []byte(sharedScript), ModTime: manifest.ModTime}
-		files["shared.css"] = &fstest.MapFile{Data: []byte(sharedStyle), ModTime: manifest.ModTime}
+		files["shared.js"] = &fstest.MapFile{Data: []byte(sharedAppScript), ModTime: manifest.ModTime}
+		files["shared.css"] = &fstest.MapFile{Data: []byte(sharedAppCSS), ModTime: manifest.ModTime}
 	}
 }
 
-// apps are the starters in which visitors share something.
-func apps() []Starter {
+// appStarters are the starters in which visitors share something.
+func appStarters() []Starter {
 	return []Starter{
 		{"shopping", "starter.shopping", "starter.shopping.about"},
 		{"event", "starter.event", "starter.event.about"},

@@ -1,7 +1,7 @@
 package templates
 
-// pages are the starters that are written in Markdown.
-func pages() []Starter {
+// markdownStarters are the starters that are written in Markdown.
+func markdownStarters() []Starter {
 	return []Starter{
 		{"page", "starter.page", "starter.page.about"},
 		{"club", "starter.club", "starter.club.about"},

@@ -21,68 +21,68 @@ import (
 )
 
 //go:embed */*
-var folders embed.FS
+var starterFS embed.FS
 
 //go:embed style.css
-var style string
+var defaultCSS string
 
-// Style returns the stylesheet of the starters, and of every site that has none.
-func Style() string { return style }
+// DefaultStylesheet returns the stylesheet of the starters, and of every site that has none.
+func DefaultStylesheet() string { return defaultCSS }
 
 // Starter is one beginning of a site.
 type Starter struct {
 	// ID is the name of its folder.
 	ID string
-	// Title and About are keys of words: what it is called, and a line about it.
-	Title, About string
+	// TitleKey and About are keys of words: what it is called, and a line about it.
+	TitleKey, DescriptionKey string
 }
 
-// All returns the starters in the order in which they are offered.
-func All() []Starter {
-	return slices.Concat(pages(), apps(), []Starter{{"empty", "starter.empty", "starter.empty.about"}})
+// Starters returns the starters in the order in which they are offered.
+func Starters() []Starter {
+	return slices.Concat(markdownStarters(), appStarters(), []Starter{{"empty", "starter.empty", "starter.empty.about"}})
 }
 
-// Files returns the files of a starter for a site of a title; fs.ErrNotExist for an id that All has not.
-func Files(id, title string, w *i18n.Words) (fs.FS, error) {
-	if !slices.ContainsFunc(All(), func(s Starter) bool { return s.ID == id }) {
+// RenderFiles returns the files of a starter for a site of a title; fs.ErrNotExist for an id that All has not.
+func RenderFiles(id, title string, w *i18n.Translator) (fs.FS, error) {
+	if !slices.ContainsFunc(Starters(), func(s Starter) bool { return s.ID == id }) {
 		return nil, fmt.Errorf("starter %q: %w", id, fs.ErrNotExist)
 	}
 	lang := w.Lang()
-	if _, err := fs.Stat(folders, path.Join(id, lang)); err != nil {
+	if _, err := fs.Stat(starterFS, path.Join(id, lang)); err != nil {
 		lang = i18n.English().Lang()
 	}
 	now, files := time.Now(), fstest.MapFS{}
 	dates := strings.NewReplacer("{{today}}", now.Format(time.DateOnly), "{{yesterday}}", now.AddDate(0, 0, -1).Format(time.DateOnly))
-	err := fs.WalkDir(folders, id, func(from string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(starterFS, id, func(from string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
 		name := strings.TrimPrefix(from, id+"/")
 		if first, rest, _ := strings.Cut(name, "/"); first == lang {
 			name = rest
-		} else if i18n.Named(first) != nil {
+		} else if i18n.ForLanguage(first) != nil {
 			return nil
 		}
-		b, err := folders.ReadFile(from)
-		files[dates.Replace(name)] = &fstest.MapFile{Data: fill(name, b, title, lang), ModTime: now}
+		b, err := starterFS.ReadFile(from)
+		files[dates.Replace(name)] = &fstest.MapFile{Data: fillPlaceholders(name, b, title, lang), ModTime: now}
 		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("starter %s: %w", id, err)
 	}
 	if files["index.html"] != nil {
-		files["style.css"] = &fstest.MapFile{Data: []byte(style), ModTime: now}
+		files["style.css"] = &fstest.MapFile{Data: []byte(defaultCSS), ModTime: now}
 	}
-	addShared(files)
+	addSharedAppFiles(files)
 	return files, nil
 }
 
-// fill puts the title into a file, so that it reads there as it was typed.
-func fill(name string, b []byte, title, lang string) []byte {
+// fillPlaceholders puts the title into a file, so that it reads there as it was typed.
+func fillPlaceholders(name string, b []byte, title, lang string) []byte {
 	title = strings.Join(strings.Fields(title), " ")
 	switch path.Ext(name) {
 	case ".md":
-		title = inMarkdown(title)
+		title = escapeMarkdown(title)
 	case ".html":
 		title = html.EscapeString(title)
 	case ".toml":
@@ -93,8 +93,8 @@ func fill(name string, b []byte, title, lang string) []byte {
 	return []byte(strings.NewReplacer("{{title}}", title, "{{lang}}", lang).Replace(string(b)))
 }
 
-// inMarkdown escapes what would mean something within a line, and no more: people edit the result.
-func inMarkdown(text string) string {
+// escapeMarkdown escapes what would mean something within a line, and no more: people edit the result.
+func escapeMarkdown(text string) string {
 	var b strings.Builder
 	for i, r := range text {
 		if strings.ContainsRune("\\`*_[]<>#|~", r) || r == '&' && strings.Contains(text[i:], ";") {

@@ -14,17 +14,17 @@ import (
 )
 
 // Rule: in every language a starter has a first page, no hole that is left, and asks nobody else for anything.
-func TestEveryStarterIsFilledIn(t *testing.T) {
+func TestRenderFiles_FillsEveryStarter(t *testing.T) {
 	const title = `"Zoë" <script>\ & Co`
-	wrong := regexp.MustCompile(`\{\{\w+\}\}|Zoë" <script>|(src="|url\(|@import |\]\()"?(https?:)?//`)
-	for _, s := range All() {
-		for _, w := range i18n.All() {
-			files, err := Files(s.ID, title, w)
-			if err != nil || !w.Has(s.Title) || !w.Has(s.About) {
+	forbidden := regexp.MustCompile(`\{\{\w+\}\}|Zoë" <script>|(src="|url\(|@import |\]\()"?(https?:)?//`)
+	for _, s := range Starters() {
+		for _, w := range i18n.Languages() {
+			files, err := RenderFiles(s.ID, title, w)
+			if err != nil || !w.HasMessage(s.TitleKey) || !w.HasMessage(s.DescriptionKey) {
 				t.Fatalf("%s, %s: %v, or it has no words", s.ID, w.Lang(), err)
 			}
-			if first, _ := fs.Glob(files, "index.*"); len(first) != 1 {
-				t.Errorf("%s, %s: first pages %q", s.ID, w.Lang(), first)
+			if indexPages, _ := fs.Glob(files, "index.*"); len(indexPages) != 1 {
+				t.Errorf("%s, %s: first pages %q", s.ID, w.Lang(), indexPages)
 			}
 			fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, _ error) error {
 				b, _ := fs.ReadFile(files, name) // a folder has no text
@@ -33,21 +33,21 @@ func TestEveryStarterIsFilledIn(t *testing.T) {
 					if err := toml.Unmarshal(b, &manifest); err != nil || manifest.Name != title {
 						t.Errorf("%s/%s names %q, %v", s.ID, name, manifest.Name, err)
 					}
-				} else if found := wrong.FindString(name + string(b)); found != "" || i18n.Named(strings.Split(name, "/")[0]) != nil {
+				} else if found := forbidden.FindString(name + string(b)); found != "" || i18n.ForLanguage(strings.Split(name, "/")[0]) != nil {
 					t.Errorf("%s, %s: %s has %q", s.ID, w.Lang(), name, found)
 				}
 				return nil
 			})
 		}
 	}
-	if found := wrong.FindString(Style()); found != "" {
+	if found := forbidden.FindString(DefaultStylesheet()); found != "" {
 		t.Errorf("the style has %q", found)
 	}
 }
 
-func TestOnlyStartersHaveFiles(t *testing.T) {
+func TestRenderFiles_RejectsUnknownID(t *testing.T) {
 	for _, id := range []string{"", ".", "page/en", "style.css"} {
-		if _, err := Files(id, "Eggs", nil); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := RenderFiles(id, "Eggs", nil); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%q: %v", id, err)
 		}
 	}

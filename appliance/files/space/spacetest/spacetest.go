@@ -19,29 +19,29 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// House is the name of the house that the store stands in.
-const House = "Oak Street"
+// HouseName is the name of the house that the store stands in.
+const HouseName = "Oak Street"
 
-// Box is the name of its box.
-const Box ident.BoxID = "12D3KooWtest"
+// BoxID is the name of its box.
+const BoxID ident.BoxID = "12D3KooWtest"
 
 // Store is a space.Store. Set Houses and Level before it is used, or between requests.
 type Store struct {
-	// Houses is in how many houses a write is kept; New sets 1.
-	Houses int
+	// DurableCopies is in how many houses a write is kept; New sets 1.
+	DurableCopies int
 	// Level is that of the circle; New sets the newest. The first write at it switches the space.
 	Level uint64
 
 	chunks *chunk.Store
 
-	mu      sync.Mutex // guards what follows
-	state   *kv.Layer
-	applied uint64
-	ahead   time.Duration
-	lost    bool
-	uploads int
-	fail    error
-	change  chan struct{}
+	mu                sync.Mutex // guards what follows
+	catalogState      *kv.Layer
+	appliedIndex      uint64
+	clockOffset       time.Duration
+	chunksUnavailable bool
+	uploadCount       int
+	injectedErr       error
+	changeSignal      chan struct{}
 }
 
 var _ space.Store = (*Store)(nil)
@@ -58,7 +58,7 @@ func New(t testing.TB) *Store {
 			t.Error(err)
 		}
 	})
-	return &Store{Houses: 1, Level: catalog.Level, chunks: chunks, state: kv.NewLayer(kv.Empty{}), change: make(chan struct{})}
+	return &Store{DurableCopies: 1, Level: catalog.Level, chunks: chunks, catalogState: kv.NewLayer(kv.EmptyReader{}), changeSignal: make(chan struct{})}
 }
 
 // Now is the store's clock: the wall's, and what Advance added.
@@ -68,51 +68,51 @@ func (s *Store) Now() time.Time {
 	return s.now()
 }
 
-func (s *Store) now() time.Time { return time.Now().Add(s.ahead) }
+func (s *Store) now() time.Time { return time.Now().Add(s.clockOffset) }
 
-// Advance moves the store's clock.
-func (s *Store) Advance(d time.Duration) {
+// AdvanceClock moves the store's clock.
+func (s *Store) AdvanceClock(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ahead += d
+	s.clockOffset += d
 }
 
-// LoseBytes makes every chunk unreachable.
-func (s *Store) LoseBytes() {
+// MakeChunksUnavailable makes every chunk unreachable.
+func (s *Store) MakeChunksUnavailable() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lost = true
+	s.chunksUnavailable = true
 }
 
-// Fail makes every upload and write from now on fail with err; nil ends that.
-func (s *Store) Fail(err error) {
+// InjectError makes every upload and write from now on fail with err; nil ends that.
+func (s *Store) InjectError(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.fail = err
+	s.injectedErr = err
 }
 
-// Uploads counts the contents that were uploaded.
-func (s *Store) Uploads() int {
+// UploadCount counts the contents that were uploaded.
+func (s *Store) UploadCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.uploads
+	return s.uploadCount
 }
 
-func (s *Store) view(fn func(catalog.View)) {
+func (s *Store) withView(fn func(catalog.View)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	fn(catalog.View{Reader: s.state})
+	fn(catalog.View{Reader: s.catalogState})
 }
 
 // Stat implements space.Store.
 func (s *Store) Stat(_ context.Context, path string) (e catalog.Entry, err error) {
-	s.view(func(v catalog.View) { e, err = v.Stat(path) })
+	s.withView(func(v catalog.View) { e, err = v.Stat(path) })
 	return e, err
 }
 
 // List implements space.Store.
 func (s *Store) List(_ context.Context, path, from string, limit int) (entries []catalog.Entry, err error) {
-	s.view(func(v catalog.View) {
+	s.withView(func(v catalog.View) {
 		var dir catalog.Entry
 		if dir, err = v.Stat(path); err != nil {
 			return
@@ -126,14 +126,14 @@ func (s *Store) List(_ context.Context, path, from string, limit int) (entries [
 	return entries, err
 }
 
-// Named implements space.Store.
-func (s *Store) Named(ctx context.Context, dir, name string) (named *catalog.Entry, err error) {
-	in, err := s.Stat(ctx, dir)
+// LookupName implements space.Store.
+func (s *Store) LookupName(ctx context.Context, dir, name string) (named *catalog.Entry, err error) {
+	parent, err := s.Stat(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
-	s.view(func(v catalog.View) {
-		if e, ok := v.Named(in.Node, name); ok {
+	s.withView(func(v catalog.View) {
+		if e, ok := v.LookupFolded(parent.Node, name); ok {
 			named = &e
 		}
 	})
@@ -141,30 +141,30 @@ func (s *Store) Named(ctx context.Context, dir, name string) (named *catalog.Ent
 }
 
 // Rules implements space.Store.
-func (s *Store) Rules(context.Context) (rules catalog.Rules, err error) {
-	s.view(func(v catalog.View) { rules = v.Rules() })
+func (s *Store) Rules(context.Context) (rules catalog.FormatState, err error) {
+	s.withView(func(v catalog.View) { rules = v.FormatState() })
 	return rules, nil
 }
 
 // Search implements space.Store.
-func (s *Store) Search(_ context.Context, text string, limit int) (found []catalog.Found, more bool, err error) {
-	s.view(func(v catalog.View) { found = v.Search(text, limit) })
+func (s *Store) Search(_ context.Context, text string, limit int) (found []catalog.SearchResult, more bool, err error) {
+	s.withView(func(v catalog.View) { found = v.Search(text, limit) })
 	return found, len(found) >= limit, nil
 }
 
 // Find implements space.Store.
-func (s *Store) Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.Found, more bool, err error) {
+func (s *Store) Find(ctx context.Context, path string, q catalog.Query, limit int) (found []catalog.SearchResult, more bool, err error) {
 	dir, err := s.Stat(ctx, path)
 	if err == nil {
-		s.view(func(v catalog.View) { found = v.Find(dir.Node, q, limit) })
+		s.withView(func(v catalog.View) { found = v.FindFiles(dir.Node, q, limit) })
 	}
 	return found, len(found) >= limit, err
 }
 
 // Locate implements space.Store.
-func (s *Store) Locate(_ context.Context, prefix []byte) (found catalog.Found, err error) {
+func (s *Store) Locate(_ context.Context, prefix []byte) (found catalog.SearchResult, err error) {
 	var ok bool
-	if s.view(func(v catalog.View) { found, ok = v.Locate(prefix) }); !ok {
+	if s.withView(func(v catalog.View) { found, ok = v.FindByIDPrefix(prefix) }); !ok {
 		err = catalog.ErrNotFound
 	}
 	return found, err
@@ -177,8 +177,8 @@ func (s *Store) Size(ctx context.Context, path string) (int64, error) {
 		return e.Size, err
 	}
 	var size int64
-	below, _, err := s.Find(ctx, path, catalog.Query{}, 1<<20)
-	for _, x := range below {
+	descendants, _, err := s.Find(ctx, path, catalog.Query{}, 1<<20)
+	for _, x := range descendants {
 		size += x.Entry.Size
 	}
 	return size, err
@@ -187,13 +187,13 @@ func (s *Store) Size(ctx context.Context, path string) (int64, error) {
 // Locks implements space.Store.
 func (s *Store) Locks(context.Context) (locks []catalog.Lock, err error) {
 	now := s.Now().UnixMilli()
-	s.view(func(v catalog.View) { locks = v.Locks(catalog.Clock{Time: now, Date: now}) })
+	s.withView(func(v catalog.View) { locks = v.Locks(catalog.Clock{Time: now, Date: now}) })
 	return locks, nil
 }
 
 // Versions implements space.Store.
 func (s *Store) Versions(_ context.Context, path string) (versions []catalog.Version, err error) {
-	s.view(func(v catalog.View) {
+	s.withView(func(v catalog.View) {
 		var e catalog.Entry
 		if e, err = v.Stat(path); err == nil {
 			versions = v.Versions(e.Node)
@@ -202,23 +202,23 @@ func (s *Store) Versions(_ context.Context, path string) (versions []catalog.Ver
 	return versions, err
 }
 
-// Removed implements space.Store.
-func (s *Store) Removed(_ context.Context, from string, limit int) (removed []catalog.Removed, err error) {
-	s.view(func(v catalog.View) { removed = v.Removed(from, limit) })
+// ListTrash implements space.Store.
+func (s *Store) ListTrash(_ context.Context, from string, limit int) (removed []catalog.TrashEntry, err error) {
+	s.withView(func(v catalog.View) { removed = v.ListTrash(from, limit) })
 	return removed, nil
 }
 
-// Pieces returns the removed files that a full disk would take first.
-func (s *Store) Pieces(limit int) (pieces []catalog.Piece) {
-	s.view(func(v catalog.View) { pieces = v.Pieces(limit) })
+// PurgeCandidates returns the removed files that a full disk would take first.
+func (s *Store) PurgeCandidates(limit int) (pieces []catalog.TrashFile) {
+	s.withView(func(v catalog.View) { pieces = v.TrashFiles(limit) })
 	return pieces
 }
 
 // Upload implements space.Store.
 func (s *Store) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	s.mu.Lock()
-	s.uploads++
-	err := s.fail
+	s.uploadCount++
+	err := s.injectedErr
 	s.mu.Unlock()
 	if err != nil {
 		return manifest.Content{}, err
@@ -230,56 +230,56 @@ func (s *Store) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 func (s *Store) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
 	return manifest.Open(ctx, c, func(_ context.Context, h chunk.Hash) ([]byte, error) {
 		s.mu.Lock()
-		lost := s.lost
+		unavailable := s.chunksUnavailable
 		s.mu.Unlock()
-		if lost {
+		if unavailable {
 			return nil, chunk.ErrMissing
 		}
 		return s.chunks.Get(h)
 	})
 }
 
-// Near implements space.Store.
-func (s *Store) Near(c manifest.Content) bool {
+// StartsLocally implements space.Store.
+func (s *Store) StartsLocally(c manifest.Content) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.lost || len(c.Chunks) == 0
+	return !s.chunksUnavailable || len(c.Chunks) == 0
 }
 
 // Write implements space.Store: the write is encoded, decoded and applied as on every box.
-func (s *Store) Write(_ context.Context, author ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
+func (s *Store) Write(_ context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if insist > s.Houses {
-		return catalog.Outcome{}, 0, space.ErrNeedsHouse
+	if minCopies > s.DurableCopies {
+		return catalog.Outcome{}, 0, space.ErrTooFewHouses
 	}
-	if s.fail != nil {
-		return catalog.Outcome{}, 0, s.fail
+	if s.injectedErr != nil {
+		return catalog.Outcome{}, 0, s.injectedErr
 	}
-	out, err := s.apply(catalog.Write{Author: author, Time: s.now().UnixMilli(), Where: House, Op: op})
-	return out, s.Houses, err
+	out, err := s.applyWrite(catalog.Write{Author: author, Time: s.now().UnixMilli(), HouseName: HouseName, Op: op})
+	return out, s.DurableCopies, err
 }
 
-func (s *Store) apply(w catalog.Write) (catalog.Outcome, error) {
-	w.ID = catalog.WriteID{Box: Box, Inc: 1, Seq: s.applied + 1}
-	w.Floor, w.Now = w.ID.Seq, w.Time
-	b, err := catalog.EncodeWrite(w.For(s.Level))
+func (s *Store) applyWrite(w catalog.Write) (catalog.Outcome, error) {
+	w.ID = catalog.WriteID{Box: BoxID, Incarnation: 1, Seq: s.appliedIndex + 1}
+	w.DedupFloor, w.LeaderTime = w.ID.Seq, w.Time
+	b, err := catalog.EncodeWrite(w.ForLevel(s.Level))
 	if err != nil {
 		return catalog.Outcome{}, err
 	}
 	if w, err = catalog.DecodeWrite(b); err != nil {
 		return catalog.Outcome{}, err
 	}
-	out, err := catalog.Apply(s.state, s.applied+1, w, nil)
+	out, err := catalog.Apply(s.catalogState, s.appliedIndex+1, w, nil)
 	if err != nil {
 		return out, err
 	}
-	if out.Status == catalog.Unresolved || out.Status == catalog.NoHolders {
+	if out.Status == catalog.DependencyPending || out.Status == catalog.TooFewHolders {
 		return out, errors.New("a write of one box waits for nothing")
 	}
-	s.applied++
-	close(s.change)
-	s.change = make(chan struct{})
+	s.appliedIndex++
+	close(s.changeSignal)
+	s.changeSignal = make(chan struct{})
 	return out, nil
 }
 
@@ -287,5 +287,5 @@ func (s *Store) apply(w catalog.Write) (catalog.Outcome, error) {
 func (s *Store) Changed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.change
+	return s.changeSignal
 }

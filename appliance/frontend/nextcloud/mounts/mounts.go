@@ -22,27 +22,27 @@ import (
 type Mount struct {
 	Space ident.ShardID
 	Files *space.FS
-	// Marks is how much of it this box knows.
-	Marks syncguard.Space
+	// ReadState is how much of it this box knows.
+	ReadState syncguard.ReadState
 	// Owner is a login name, OwnerName what people read.
 	Owner, OwnerName string
 	// Title is that of an album as the name of a folder, and no other album of the person has it. Their own space has none.
 	Title string
 	// Hearts are the person's favourites in an album.
-	Hearts Hearts
+	Hearts HeartStore
 
-	folder string // its name in the top folder; empty for their own
+	folderName string // its name in the top folder; empty for their own
 }
 
-// Folder returns the name that an album has in the top folder; empty for the person's own space.
-func (m Mount) Folder() string { return m.folder }
+// FolderName returns the name that an album has in the top folder; empty for the person's own space.
+func (m Mount) FolderName() string { return m.folderName }
 
 // IsAlbum tells an album from the person's own space.
 func (m Mount) IsAlbum() bool { return m.Title != "" }
 
-// names returns the names that an album may have, the best first. The owner is always in it: so no title takes the place of
+// candidateNames returns the names that an album may have, the best first. The owner is always in it: so no title takes the place of
 // a folder such as "Photos", into which a phone sends all it has, nor of one that was removed a moment ago.
-func (m Mount) names() []string {
+func (m Mount) candidateNames() []string {
 	return []string{
 		fmt.Sprintf("%s (%s)", m.Title, m.Owner),
 		fmt.Sprintf("%s (%s %.4s)", m.Title, m.Owner, m.Space.String()),
@@ -50,148 +50,148 @@ func (m Mount) names() []string {
 	}
 }
 
-// Albums is the albums of a person. As a seen.Space it is the records that say which there are.
-type Albums interface {
-	syncguard.Space
+// AlbumSource is the albums of a person. As a seen.Space it is the records that say which there are.
+type AlbumSource interface {
+	syncguard.ReadState
 	Mounts() ([]Mount, error)
 }
 
 // Tree is the files of a person, for one request. It reads which albums there are once, when that first matters.
 type Tree struct {
-	Own Mount
+	Personal Mount
 
-	records syncguard.Space
-	albums  func() ([]Mount, error)
+	circleState syncguard.ReadState
+	loadAlbums  func() ([]Mount, error)
 }
 
 // New returns a tree; albums may be nil.
-func New(own Mount, albums Albums) *Tree {
+func New(own Mount, albums AlbumSource) *Tree {
 	if albums == nil {
-		return &Tree{Own: own, albums: func() ([]Mount, error) { return nil, nil }}
+		return &Tree{Personal: own, loadAlbums: func() ([]Mount, error) { return nil, nil }}
 	}
-	return &Tree{Own: own, records: albums, albums: sync.OnceValues(albums.Mounts)}
+	return &Tree{Personal: own, circleState: albums, loadAlbums: sync.OnceValues(albums.Mounts)}
 }
 
-// Visit tells a visit of the top folder that albums stand in it.
-func (t *Tree) Visit(v *syncguard.Visit) {
-	if t.records != nil {
-		v.Among(visited{t.records, t})
+// AttachAlbums tells a visit of the top folder that albums stand in it.
+func (t *Tree) AttachAlbums(v *syncguard.Guard) {
+	if t.circleState != nil {
+		v.IncludeAlbums(albumSetAdapter{t.circleState, t})
 	}
 }
 
-type visited struct {
-	syncguard.Space
+type albumSetAdapter struct {
+	syncguard.ReadState
 	tree *Tree
 }
 
-// Marks implements seen.Albums.
-func (v visited) Marks() (map[ident.ShardID]syncguard.Space, error) {
-	albums, err := v.tree.albums()
-	marks := map[ident.ShardID]syncguard.Space{}
+// AlbumStates implements seen.Albums.
+func (v albumSetAdapter) AlbumStates() (map[ident.ShardID]syncguard.ReadState, error) {
+	albums, err := v.tree.loadAlbums()
+	states := map[ident.ShardID]syncguard.ReadState{}
 	for _, m := range albums {
-		marks[m.Space] = m.Marks
+		states[m.Space] = m.ReadState
 	}
-	return marks, err
+	return states, err
 }
 
-// Find returns the space in which a clean path lies, and the path inside it. What the person's own top folder has comes first.
-func (t *Tree) Find(ctx context.Context, p string) (_ Mount, inside string, _ error) {
+// Resolve returns the space in which a clean path lies, and the path inside it. What the person's own top folder has comes first.
+func (t *Tree) Resolve(ctx context.Context, p string) (_ Mount, inside string, _ error) {
 	folder, rest, _ := strings.Cut(p[1:], "/")
-	if !mayBeAlbum(folder) {
-		return t.Own, p, nil
+	if !couldBeAlbumName(folder) {
+		return t.Personal, p, nil
 	}
-	albums, err := t.albums()
-	i := slices.IndexFunc(albums, func(m Mount) bool { return slices.Contains(m.names(), folder) })
+	albums, err := t.loadAlbums()
+	i := slices.IndexFunc(albums, func(m Mount) bool { return slices.Contains(m.candidateNames(), folder) })
 	if i < 0 {
-		return t.Own, p, err
+		return t.Personal, p, err
 	}
-	if _, err := t.Own.Files.Stat(ctx, "/"+folder); !errors.Is(err, space.ErrNotFound) {
-		return t.Own, p, err
+	if _, err := t.Personal.Files.Stat(ctx, "/"+folder); !errors.Is(err, space.ErrNotFound) {
+		return t.Personal, p, err
 	}
 	m := albums[i]
-	m.folder = folder
+	m.folderName = folder
 	return m, "/" + rest, nil
 }
 
-func mayBeAlbum(name string) bool { return strings.HasSuffix(name, ")") }
+func couldBeAlbumName(name string) bool { return strings.HasSuffix(name, ")") }
 
-// beside returns the albums, each with a name that none of the person's own top folder has, whatever the case.
-func (t *Tree) beside(own []space.Info) ([]Mount, error) {
+// assignAlbumNames returns the albums, each with a name that none of the person's own top folder has, whatever the case.
+func (t *Tree) assignAlbumNames(own []space.Info) ([]Mount, error) {
 	fold, taken := cases.Fold(), map[string]bool{}
 	for _, info := range own {
-		if mayBeAlbum(info.Name) {
+		if couldBeAlbumName(info.Name) {
 			taken[fold.String(info.Name)] = true
 		}
 	}
-	albums, err := t.albums()
+	albums, err := t.loadAlbums()
 	var named []Mount
 	for _, m := range albums {
-		names := m.names()
+		names := m.candidateNames()
 		if i := slices.IndexFunc(names, func(name string) bool { return !taken[fold.String(name)] }); i >= 0 {
-			m.folder = names[i]
+			m.folderName = names[i]
 			named = append(named, m)
 		}
 	}
 	return named, err
 }
 
-// Albums returns the albums as the list of the top folder names them.
-func (t *Tree) Albums(ctx context.Context) ([]Mount, error) {
-	if albums, err := t.albums(); len(albums) == 0 {
+// NamedAlbums returns the albums as the list of the top folder names them.
+func (t *Tree) NamedAlbums(ctx context.Context) ([]Mount, error) {
+	if albums, err := t.loadAlbums(); len(albums) == 0 {
 		return nil, err
 	}
-	own, err := t.Own.Files.List(ctx, "/")
+	own, err := t.Personal.Files.List(ctx, "/")
 	if err != nil {
 		return nil, err
 	}
-	return t.beside(own)
+	return t.assignAlbumNames(own)
 }
 
 // Entry is a file or folder of the tree. Its Path is that inside its space.
 type Entry struct {
 	space.Info
-	In Mount
-	// Below is the bytes in a folder, if Counted.
-	Below   int64
-	Counted bool
+	Mount Mount
+	// FolderSize is the bytes in a folder, if Counted.
+	FolderSize    int64
+	HasFolderSize bool
 }
 
-// Place returns its path in the tree.
-func (e Entry) Place() string {
-	if e.In.folder == "" {
+// TreePath returns its path in the tree.
+func (e Entry) TreePath() string {
+	if e.Mount.folderName == "" {
 		return e.Path
 	}
-	return strings.TrimSuffix("/"+e.In.folder+e.Path, "/")
+	return strings.TrimSuffix("/"+e.Mount.folderName+e.Path, "/")
 }
 
-// Entry returns something of the space as the tree has it. The ETag of an album changes with the person's right, too:
+// NewEntry returns something of the space as the tree has it. The ETag of an album changes with the person's right, too:
 // the apps then ask again what they may do.
-func (m Mount) Entry(info space.Info) Entry {
+func (m Mount) NewEntry(info space.Info) Entry {
 	if m.IsAlbum() && info.Path == "/" {
-		info.Name = cmp.Or(m.folder, m.Title)
-		info.Digest = info.Digest.And(fmt.Append(nil, m.Files.ReadOnly(), m.Files.MayChange(""), m.Owner))
+		info.Name = cmp.Or(m.folderName, m.Title)
+		info.Digest = info.Digest.Extend(fmt.Append(nil, m.Files.ReadOnly(), m.Files.CanModify(""), m.Owner))
 	}
-	return Entry{Info: info, In: m}
+	return Entry{Info: info, Mount: m}
 }
 
 // Permissions returns letters: Shared with the person, Get, Delete, reName, moVe, Write, and in a folder Create files and
 // maKe folders.
 func (e Entry) Permissions(login string) string {
 	letters := "G"
-	if e.In.Owner != login {
+	if e.Mount.Owner != login {
 		letters = "SG"
 	}
-	changes := e.In.Files.MayChange(e.Author)
-	switch top := e.Path == "/"; {
-	case top && e.In.IsAlbum(): // then an app asks, and hears no. Else it would move all files out, one by one
+	canModify := e.Mount.Files.CanModify(e.Author)
+	switch isRoot := e.Path == "/"; {
+	case isRoot && e.Mount.IsAlbum(): // then an app asks, and hears no. Else it would move all files out, one by one
 		letters += "NV"
-	case !top && changes:
+	case !isRoot && canModify:
 		letters += "DNV"
 	}
 	switch {
-	case e.Dir && !e.In.Files.ReadOnly():
+	case e.IsDir && !e.Mount.Files.ReadOnly():
 		letters += "CK"
-	case !e.Dir && changes:
+	case !e.IsDir && canModify:
 		letters += "W"
 	}
 	return letters

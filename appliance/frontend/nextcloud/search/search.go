@@ -18,14 +18,14 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxFound bounds an answer; the phones ask for the next page by the time of the last file.
-const maxFound = 10_000
+// maxResults bounds an answer; the phones ask for the next page by the time of the last file.
+const maxResults = 10_000
 
-// Search is one question.
-type Search struct {
+// Query is one question.
+type Query struct {
 	// Scope is the href of the folder, as the app wrote it.
-	Scope string
-	Asked davxml.Asked
+	Scope          string
+	RequestedProps davxml.PropRequest
 	// Shallow: only what is in the folder itself.
 	Shallow bool
 
@@ -34,62 +34,62 @@ type Search struct {
 	skip, limit int
 }
 
-// errUnknown refuses what no app is known to ask.
-func errUnknown() error { return &davxml.Refusal{Status: http.StatusBadRequest} }
+// errUnsupportedQuery refuses what no app is known to ask.
+func errUnsupportedQuery() error { return &davxml.StatusError{Status: http.StatusBadRequest} }
 
-// Read reads a searchrequest.
-func Read(request *davxml.Element) (*Search, error) {
-	basic := request.Child(davxml.DAV, "basicsearch")
-	scope := basic.Child(davxml.DAV, "from").Child(davxml.DAV, "scope")
-	where, err := read(basic.Child(davxml.DAV, "where").First())
+// Parse reads a searchrequest.
+func Parse(request *davxml.Element) (*Query, error) {
+	basic := request.Child(davxml.NamespaceDAV, "basicsearch")
+	scope := basic.Child(davxml.NamespaceDAV, "from").Child(davxml.NamespaceDAV, "scope")
+	where, err := parseCondition(basic.Child(davxml.NamespaceDAV, "where").FirstChild())
 	if err != nil || scope == nil {
-		return nil, errUnknown()
+		return nil, errUnsupportedQuery()
 	}
-	s := &Search{
-		Scope: scope.Child(davxml.DAV, "href").Text(), Asked: davxml.AskedIn(basic.Child(davxml.DAV, "select")),
-		where: where, Shallow: scope.Child(davxml.DAV, "depth").Text() == "1", limit: maxFound,
+	s := &Query{
+		Scope: scope.Child(davxml.NamespaceDAV, "href").Text(), RequestedProps: davxml.ParsePropRequest(basic.Child(davxml.NamespaceDAV, "select")),
+		where: where, Shallow: scope.Child(davxml.NamespaceDAV, "depth").Text() == "1", limit: maxResults,
 	}
-	order := basic.Child(davxml.DAV, "orderby").Child(davxml.DAV, "order")
-	s.oldestFirst = order != nil && order.Child(davxml.DAV, "descending") == nil
-	limit := basic.Child(davxml.DAV, "limit")
-	if n, err := strconv.Atoi(limit.Child(davxml.DAV, "nresults").Text()); err == nil && n > 0 {
-		s.limit = min(n, maxFound)
+	order := basic.Child(davxml.NamespaceDAV, "orderby").Child(davxml.NamespaceDAV, "order")
+	s.oldestFirst = order != nil && order.Child(davxml.NamespaceDAV, "descending") == nil
+	limit := basic.Child(davxml.NamespaceDAV, "limit")
+	if n, err := strconv.Atoi(limit.Child(davxml.NamespaceDAV, "nresults").Text()); err == nil && n > 0 {
+		s.limit = min(n, maxResults)
 	}
 	if n, err := strconv.Atoi(limit.Child("https://github.com/icewind1991/SearchDAV/ns", "firstresult").Text()); err == nil {
-		s.skip = min(max(n, 0), 100*maxFound)
+		s.skip = min(max(n, 0), 100*maxResults)
 	}
 	return s, nil
 }
 
-// Favourites is the search for all that has a star.
-func Favourites(asked davxml.Asked) *Search {
-	return &Search{Asked: asked, where: favourite(true), limit: maxFound}
+// FavouritesQuery is the search for all that has a star.
+func FavouritesQuery(asked davxml.PropRequest) *Query {
+	return &Query{RequestedProps: asked, where: favouriteCondition(true), limit: maxResults}
 }
 
-// In returns what is found below a clean path of one space, by its time: all that Page may need.
-func (s *Search) In(ctx context.Context, in mounts.Mount, dir string) (found []space.Info, err error) {
+// SearchMount returns what is found below a clean path of one space, by its time: all that Page may need.
+func (s *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (found []space.Info, err error) {
 	var hearts map[catalog.NodeID]bool
 	if in.Hearts != nil {
-		if hearts, err = in.Hearts.Given(ctx); err != nil {
+		if hearts, err = in.Hearts.HeartedFiles(ctx); err != nil {
 			return nil, err
 		}
 	}
-	enough := s.skip + s.limit
+	needed := s.skip + s.limit
 	for info, err := range s.candidates(ctx, in, dir, hearts) {
 		if err != nil {
 			return nil, err
 		}
 		if in.IsAlbum() {
-			info = mounts.Starred(info, hearts)
+			info = mounts.WithFavourite(info, hearts)
 		}
-		if in, _ := space.Split(info.Path); !space.Within(in, dir) || s.Shallow && in != dir || !s.where.holds(info) {
+		if in, _ := space.Split(info.Path); !space.IsWithin(in, dir) || s.Shallow && in != dir || !s.where.matches(info) {
 			continue
 		}
-		if found = append(found, info); len(found) == enough && !s.oldestFirst {
+		if found = append(found, info); len(found) == needed && !s.oldestFirst {
 			break
 		}
-		if len(found) == 2*enough {
-			found = slices.Delete(found, 0, enough)
+		if len(found) == 2*needed {
+			found = slices.Delete(found, 0, needed)
 		}
 	}
 	if s.oldestFirst {
@@ -98,9 +98,9 @@ func (s *Search) In(ctx context.Context, in mounts.Mount, dir string) (found []s
 	return found, nil
 }
 
-// Page returns those that are asked for, of what In has found in one space after the other.
-func (s *Search) Page(found []mounts.Entry) []mounts.Entry {
-	if len(found) > 0 && found[0].In.Space != found[len(found)-1].In.Space {
+// Paginate returns those that are asked for, of what In has found in one space after the other.
+func (s *Query) Paginate(found []mounts.Entry) []mounts.Entry {
+	if len(found) > 0 && found[0].Mount.Space != found[len(found)-1].Mount.Space {
 		slices.SortStableFunc(found, func(a, b mounts.Entry) int {
 			if s.oldestFirst {
 				return a.ModTime.Compare(b.ModTime)
@@ -112,34 +112,34 @@ func (s *Search) Page(found []mounts.Entry) []mounts.Entry {
 }
 
 // candidates goes through all that may be found, the newest first.
-func (s *Search) candidates(ctx context.Context, in mounts.Mount, dir string, hearts map[catalog.NodeID]bool) iter.Seq2[space.Info, error] {
-	var some []space.Info
+func (s *Query) candidates(ctx context.Context, in mounts.Mount, dir string, hearts map[catalog.NodeID]bool) iter.Seq2[space.Info, error] {
+	var results []space.Info
 	var err error
-	add := func(one space.Info, why error) {
-		if why == nil {
-			some = append(some, one)
-		} else if !errors.Is(why, space.ErrNotFound) {
-			err = why
+	add := func(info space.Info, lookupErr error) {
+		if lookupErr == nil {
+			results = append(results, info)
+		} else if !errors.Is(lookupErr, space.ErrNotFound) {
+			err = lookupErr
 		}
 	}
 	switch w := s.where; {
-	case w.id != "":
-		add(in.ByID(ctx, w.id))
-	case w.prop != "" && in.IsAlbum():
+	case w.fileID != "":
+		add(in.FindByID(ctx, w.fileID))
+	case w.requiredProp != "" && in.IsAlbum():
 		for node := range hearts {
 			add(in.Files.Locate(ctx, node[:]))
 		}
-	case strings.TrimSpace(w.text) != "":
-		some, _, err = in.Files.Search(ctx, w.text, maxFound)
+	case strings.TrimSpace(w.nameQuery) != "":
+		results, _, err = in.Files.Search(ctx, w.nameQuery, maxResults)
 	default:
-		return in.Files.Find(ctx, dir, catalog.Query{Endings: w.endings, From: w.from, Until: w.until, Prop: w.prop, Dirs: w.endings == nil})
+		return in.Files.Find(ctx, dir, catalog.Query{Extensions: w.extensions, ModifiedFrom: w.modifiedFrom, ModifiedBefore: w.modifiedUntil, RequiredProp: w.requiredProp, IncludeDirs: w.extensions == nil})
 	}
-	slices.SortFunc(some, func(a, b space.Info) int { return cmp.Or(b.ModTime.Compare(a.ModTime), cmp.Compare(a.Path, b.Path)) })
+	slices.SortFunc(results, func(a, b space.Info) int { return cmp.Or(b.ModTime.Compare(a.ModTime), cmp.Compare(a.Path, b.Path)) })
 	return func(yield func(space.Info, error) bool) {
 		if err != nil {
 			yield(space.Info{}, err)
 		}
-		for _, info := range some {
+		for _, info := range results {
 			if !yield(info, nil) {
 				return
 			}

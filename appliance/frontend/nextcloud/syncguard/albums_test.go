@@ -8,26 +8,26 @@ import (
 	"redhen/provision/ident"
 )
 
-// box is a house with a person's own space, the records of the circle, and albums.
-type box struct {
-	*house // the records
-	own    house
-	albums map[ident.ShardID]syncguard.Space
+// fakeBox is a house with a person's own space, the records of the circle, and albums.
+type fakeBox struct {
+	*fakeHouse // the records
+	personal   fakeHouse
+	albums     map[ident.ShardID]syncguard.ReadState
 }
 
-func (b *box) Marks() (map[ident.ShardID]syncguard.Space, error) { return b.albums, nil }
+func (b *fakeBox) AlbumStates() (map[ident.ShardID]syncguard.ReadState, error) { return b.albums, nil }
 
-func boxWith(album house) *box {
-	return &box{house: &house{has: "r"}, albums: map[ident.ShardID]syncguard.Space{7: &album}}
+func boxWithAlbum(album fakeHouse) *fakeBox {
+	return &fakeBox{fakeHouse: &fakeHouse{writes: "r"}, albums: map[ident.ShardID]syncguard.ReadState{7: &album}}
 }
 
-// runs checks the fingerprint with which a run begins, "no" for none; "lost" stands for any of that kind.
-func (p *program) runs(b *box, want string) {
+// assertSyncRun checks the fingerprint with which a run begins, "no" for none; "lost" stands for any of that kind.
+func (p *syncClient) assertSyncRun(b *fakeBox, want string) {
 	p.t.Helper()
 	got := "no"
-	_ = p.ask(&b.own, func(v *syncguard.Visit) error { // got tells
-		v.Among(b)
-		err := v.Admit(syncguard.Top)
+	_ = p.sendRequest(&b.personal, func(v *syncguard.Guard) error { // got tells
+		v.IncludeAlbums(b)
+		err := v.AdmitListing(syncguard.SyncRunStart)
 		if err == nil {
 			got = v.Fingerprint()
 		}
@@ -38,68 +38,68 @@ func (p *program) runs(b *box, want string) {
 	}
 }
 
-func (p *program) in(b *box, id ident.ShardID, fn func(*syncguard.Visit) error) error {
-	return p.ask(&b.own, func(v *syncguard.Visit) error {
-		v.In(id, b.albums[id])
+func (p *syncClient) requestInAlbum(b *fakeBox, id ident.ShardID, fn func(*syncguard.Guard) error) error {
+	return p.sendRequest(&b.personal, func(v *syncguard.Guard) error {
+		v.EnterAlbum(id, b.albums[id])
 		return fn(v)
 	})()
 }
 
-func (p *program) listsAlbum(b *box, id ident.ShardID, want bool) {
+func (p *syncClient) assertAlbumListing(b *fakeBox, id ident.ShardID, want bool) {
 	p.t.Helper()
-	if err := p.in(b, id, func(v *syncguard.Visit) error { return v.Admit(syncguard.List) }); (err == nil) != want {
+	if err := p.requestInAlbum(b, id, func(v *syncguard.Guard) error { return v.AdmitListing(syncguard.RegularListing) }); (err == nil) != want {
 		p.t.Errorf("the list of album %d: %v; want one: %v", id, err, want)
 	}
 }
 
-func TestOlderRecordsGiveNoListOfAlbums(t *testing.T) {
-	p, b := start(t, desktop), boxWith(house{})
-	b.alone = true
-	p.runs(b, "no")
-	b.alone = false
-	p.runs(b, syncguard.Usual)
-	b.alone = true
-	p.runs(b, syncguard.Usual)
-	b.has = ""
-	p.runs(b, "no")
+func TestGuard_StaleCircleStateRefusesRootListing(t *testing.T) {
+	p, b := newSyncClient(t, desktopAgent), boxWithAlbum(fakeHouse{})
+	b.partitioned = true
+	p.assertSyncRun(b, "no")
+	b.partitioned = false
+	p.assertSyncRun(b, syncguard.DefaultFingerprint)
+	b.partitioned = true
+	p.assertSyncRun(b, syncguard.DefaultFingerprint)
+	b.writes = ""
+	p.assertSyncRun(b, "no")
 }
 
-func TestAnAlbumHoldsUpOnlyItself(t *testing.T) {
-	p := start(t, desktop)
-	p.listsAlbum(boxWith(house{alone: true}), 7, false)
-	p.listsAlbum(boxWith(house{has: "a"}), 7, true)
-	p.listsAlbum(boxWith(house{has: "a", alone: true}), 7, true)
-	lags := boxWith(house{alone: true})
-	p.runs(lags, syncguard.Usual)
-	p.listsAlbum(lags, 7, false)
-	p.lists(&lags.own, syncguard.List, syncguard.Usual)
+func TestGuard_LaggingAlbumBlocksOnlyItself(t *testing.T) {
+	p := newSyncClient(t, desktopAgent)
+	p.assertAlbumListing(boxWithAlbum(fakeHouse{partitioned: true}), 7, false)
+	p.assertAlbumListing(boxWithAlbum(fakeHouse{writes: "a"}), 7, true)
+	p.assertAlbumListing(boxWithAlbum(fakeHouse{writes: "a", partitioned: true}), 7, true)
+	lagging := boxWithAlbum(fakeHouse{partitioned: true})
+	p.assertSyncRun(lagging, syncguard.DefaultFingerprint)
+	p.assertAlbumListing(lagging, 7, false)
+	p.assertListing(&lagging.personal, syncguard.RegularListing, syncguard.DefaultFingerprint)
 }
 
-func TestWhatBurntOfAnAlbumIsSentAgain(t *testing.T) {
-	p, alone := start(t, desktop), boxWith(house{has: "A", alone: true})
-	p.runs(alone, syncguard.Usual)
-	if p.in(alone, 7, func(v *syncguard.Visit) error { return v.Stored(1) }) == nil {
+func TestGuard_LostAlbumWritesChangeFingerprint(t *testing.T) {
+	p, partitioned := newSyncClient(t, desktopAgent), boxWithAlbum(fakeHouse{writes: "A", partitioned: true})
+	p.assertSyncRun(partitioned, syncguard.DefaultFingerprint)
+	if p.requestInAlbum(partitioned, 7, func(v *syncguard.Guard) error { return v.AcknowledgeWrite(1) }) == nil {
 		t.Error("the app counts on a file in one house under the usual fingerprint")
 	}
-	p.runs(alone, "alone")
-	after := boxWith(house{lost: "a"})
-	p.listsAlbum(after, 7, false)
-	p.runs(after, "lost")
-	p.listsAlbum(after, 7, true)
+	p.assertSyncRun(partitioned, "alone")
+	after := boxWithAlbum(fakeHouse{lost: "a"})
+	p.assertAlbumListing(after, 7, false)
+	p.assertSyncRun(after, "lost")
+	p.assertAlbumListing(after, 7, true)
 }
 
-func TestTheCookiesOfManyAlbumsStaySmall(t *testing.T) {
-	p, b := start(t, desktop), boxWith(house{has: "A"})
-	p.listsAlbum(b, 7, true)
+func TestGuard_LimitsAlbumCookies(t *testing.T) {
+	p, b := newSyncClient(t, desktopAgent), boxWithAlbum(fakeHouse{writes: "A"})
+	p.assertAlbumListing(b, 7, true)
 	for id := ident.ShardID(100); id < 200; id++ {
-		b.albums[id] = &house{has: "a"}
-		p.listsAlbum(b, id, true)
+		b.albums[id] = &fakeHouse{writes: "a"}
+		p.assertAlbumListing(b, id, true)
 	}
 	if n := len(p.jar.Cookies(&url.URL{Scheme: "http", Host: "hens.example"})); n > 28 {
 		t.Errorf("%d cookies", n)
 	}
 	for id, has := range map[ident.ShardID]string{7: "A", 100: "a", 199: "a"} {
-		b.albums[id] = &house{has: has, alone: true}
-		p.listsAlbum(b, id, id != 100) // what is not decided, and what was used last, is remembered
+		b.albums[id] = &fakeHouse{writes: has, partitioned: true}
+		p.assertAlbumListing(b, id, id != 100) // what is not decided, and what was used last, is remembered
 	}
 }

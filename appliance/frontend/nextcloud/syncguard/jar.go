@@ -10,74 +10,74 @@ import (
 	"redhen/provision/ident"
 )
 
-// jar is the cookies that a program has for one space of an account. Each mark is a cookie of its own name: answers overtake
+// tokenJar is the cookies that a program has for one space of an account. Each mark is a cookie of its own name: answers overtake
 // each other, and an older one must not take the place of a newer one.
-type jar struct {
-	name    string         // of the state's cookie; those of the marks begin with it
-	brought []*http.Cookie // all of the request
-	secure  bool
-	desktop bool
-	marks   []string
-	state   state
+type tokenJar struct {
+	name           string         // of the state's cookie; those of the marks begin with it
+	requestCookies []*http.Cookie // all of the request
+	secure         bool
+	isDesktop      bool
+	tokens         []string
+	state          clientState
 }
 
-// state is what a program carries beside its marks.
-type state struct {
-	sure  bool // its marks cover all that it knows
-	doubt doubt
-	about string // a digest: of what was lost, or of the mark at its last run
+// clientState is what a program carries beside its marks.
+type clientState struct {
+	tokensComplete bool // its marks cover all that it knows
+	risk           lossRisk
+	detail         string // a digest: of what was lost, or of the mark at its last run
 }
 
-// Desktop reports whether a request comes from the desktop app of Nextcloud or ownCloud.
-func Desktop(r *http.Request) bool { return strings.Contains(r.UserAgent(), "mirall/") }
+// IsDesktopApp reports whether a request comes from the desktop app of Nextcloud or ownCloud.
+func IsDesktopApp(r *http.Request) bool { return strings.Contains(r.UserAgent(), "mirall/") }
 
-func jarOf(r *http.Request, who ident.AccountID) *jar {
-	all := jar{brought: r.Cookies(), secure: r.TLS != nil, desktop: Desktop(r)}
-	return all.named("redhen-seen-" + digest(string(who)))
+func accountJar(r *http.Request, account ident.AccountID) *tokenJar {
+	all := tokenJar{requestCookies: r.Cookies(), secure: r.TLS != nil, isDesktop: IsDesktopApp(r)}
+	return all.withName("redhen-seen-" + shortDigest(string(account)))
 }
 
-// named returns the jar of another name among the same cookies.
-func (j *jar) named(name string) *jar {
-	o := &jar{name: name, brought: j.brought, secure: j.secure, desktop: j.desktop}
-	for _, c := range j.brought {
+// withName returns the jar of another name among the same cookies.
+func (j *tokenJar) withName(name string) *tokenJar {
+	o := &tokenJar{name: name, requestCookies: j.requestCookies, secure: j.secure, isDesktop: j.isDesktop}
+	for _, c := range j.requestCookies {
 		if c.Name == name {
 			sure, rest, _ := strings.Cut(c.Value, ".")
-			why, about, _ := strings.Cut(rest, ".")
-			o.state = state{sure == "sure", doubt(why), about}
+			risk, detail, _ := strings.Cut(rest, ".")
+			o.state = clientState{sure == "sure", lossRisk(risk), detail}
 		} else if strings.HasPrefix(c.Name, name+"-") {
-			o.marks = append(o.marks, c.Value)
+			o.tokens = append(o.tokens, c.Value)
 		}
 	}
 	return o
 }
 
-// setMarks has the program keep these marks, and no others of those that it brought.
-func (j *jar) setMarks(h http.Header, marks []string) {
-	for _, m := range marks {
-		if !slices.Contains(j.marks, m) {
-			j.set(h, j.name+"-"+digest(m), m)
+// setTokens has the program keep these marks, and no others of those that it brought.
+func (j *tokenJar) setTokens(h http.Header, tokens []string) {
+	for _, m := range tokens {
+		if !slices.Contains(j.tokens, m) {
+			j.setCookie(h, j.name+"-"+shortDigest(m), m)
 		}
 	}
-	for _, m := range j.marks {
-		if !slices.Contains(marks, m) {
-			j.set(h, j.name+"-"+digest(m), "")
+	for _, m := range j.tokens {
+		if !slices.Contains(tokens, m) {
+			j.setCookie(h, j.name+"-"+shortDigest(m), "")
 		}
 	}
 }
 
-func (j *jar) setState(h http.Header, s state) {
+func (j *tokenJar) setState(h http.Header, s clientState) {
 	if s == j.state {
 		return
 	}
 	sure := "unsure"
-	if s.sure {
+	if s.tokensComplete {
 		sure = "sure"
 	}
-	j.set(h, j.name, sure+"."+string(s.doubt)+"."+s.about)
+	j.setCookie(h, j.name, sure+"."+string(s.risk)+"."+s.detail)
 }
 
-// set sets a cookie that ends with the program; an empty value removes it.
-func (j *jar) set(h http.Header, name, value string) {
+// setCookie sets a cookie that ends with the program; an empty value removes it.
+func (j *tokenJar) setCookie(h http.Header, name, value string) {
 	c := http.Cookie{Name: name, Value: value, Path: "/", HttpOnly: true, Secure: j.secure, SameSite: http.SameSiteStrictMode}
 	if value == "" {
 		c.MaxAge = -1
@@ -85,7 +85,7 @@ func (j *jar) set(h http.Header, name, value string) {
 	h.Add("Set-Cookie", c.String())
 }
 
-func digest(texts ...string) string {
+func shortDigest(texts ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(texts, " ")))
 	return hex.EncodeToString(sum[:6])
 }

@@ -19,157 +19,157 @@ import (
 
 // The cookies of a site's host name. Browsers take such names from that very host alone.
 const (
-	whoCookie   = "__Host-redhen_visitor" // a ticket for this site at this host name
-	keyCookie   = "__Host-redhen_key"     // the key of its link
-	askedCookie = "__Host-redhen_asked"   // ties the ticket that comes back to the browser that left
+	visitorCookie    = "__Host-redhen_visitor" // a ticket for this site at this host name
+	linkKeyCookie    = "__Host-redhen_key"     // the key of its link
+	loginNonceCookie = "__Host-redhen_asked"   // ties the ticket that comes back to the browser that left
 )
 
 const (
-	backLife  = time.Minute // of the ticket with which a browser comes back
-	askedLife = 24 * time.Hour
-	keyLife   = 400 * 24 * time.Hour // browsers keep none longer
+	returnTicketTTL = time.Minute // of the ticket with which a browser comes back
+	loginNonceTTL   = 24 * time.Hour
+	linkKeyTTL      = 400 * 24 * time.Hour // browsers keep none longer
 )
 
-// VisitPath is that of the circle's page which tells a site who visits.
-const VisitPath = "/visit"
+// SiteLoginPath is that of the circle's page which tells a site who visits.
+const SiteLoginPath = "/visit"
 
-// scope names what a ticket opens.
-func scope(kind string, s site.Site, more ...string) string {
+// ticketScope names what a ticket opens.
+func ticketScope(kind string, s site.Site, more ...string) string {
 	return fmt.Sprintf("%s %d %s", kind, uint64(s.ID), strings.Join(more, " "))
 }
 
-// atHost answers at a host name of a site's own.
-func (k *knock) atHost(name string) {
+// serveAtSiteHost answers at a host name of a site's own.
+func (k *siteRequest) serveAtSiteHost(name string) {
 	h := k.w.Header()
-	protect(h)
+	setSecurityHeaders(h)
 	h.Set("Referrer-Policy", "strict-origin-when-cross-origin")
 	h.Set("Origin-Agent-Cluster", "?1") // no document.domain
 	switch {
-	case !k.reads() && (!k.sentFrom(origin(k.r)) || cookie.Foreign(k.r)):
+	case !k.isReadOnly() && (!k.isFromOrigin(requestOrigin(k.r)) || cookie.IsCrossOrigin(k.r)):
 		k.refuse(http.StatusForbidden, "gate.elsewhere")
-	case !k.find(name, k.r.URL.EscapedPath()):
-	case k.r.TLS == nil && (k.passed || !k.site.Shows("")):
-		k.redirect(secure(k.host(), k.r) + k.r.URL.RequestURI())
-	case k.passed && k.asks() != forPart:
-		k.takePass()
-	case k.passed:
+	case !k.resolveSite(name, k.r.URL.EscapedPath()):
+	case k.r.TLS == nil && (k.hasCredential || !k.site.IsVisibleTo("")):
+		k.redirect(httpsOrigin(k.host(), k.r) + k.r.URL.RequestURI())
+	case k.hasCredential && k.kind() != kindSubresource:
+		k.redeemCredential()
+	case k.hasCredential:
 		k.refuse(http.StatusNotFound, "gate.nothing")
 	default:
-		k.admitAtHost()
+		k.authorizeAtSiteHost()
 	}
 }
 
-func (k *knock) admitAtHost() {
-	k.who, _ = k.cfg.Tickets.OpenTicket(k.cookie(whoCookie), scope("host", k.site, k.host()), account.SessionLife) // else a stranger
-	if k.who.Account != "" || !k.site.Shows("") {
+func (k *siteRequest) authorizeAtSiteHost() {
+	k.user, _ = k.cfg.Tickets.VerifyScopedTicket(k.hostCookie(visitorCookie), ticketScope("host", k.site, k.host()), account.SessionLifetime) // else a stranger
+	if k.user.Account != "" || !k.site.IsVisibleTo("") {
 		h := k.w.Header() // browsers send cookies for the circle's other sites, too: they are of one "site" to them
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Content-Security-Policy", "frame-ancestors 'self'")
 	}
-	switch key := k.cookie(keyCookie); {
-	case k.site.Shows(k.who.Account) || k.opensBy(key):
-		k.serve(k.w, site.Visit{Base: "/", Ask: "/" + passed(askPass)})
-	case k.asks() != forPart:
-		k.toVisit("")
+	switch key := k.hostCookie(linkKeyCookie); {
+	case k.site.IsVisibleTo(k.user.Account) || k.isValidLinkKey(key):
+		k.serveSite(k.w, site.Visit{BasePath: "/", LoginURL: "/" + credentialSegment(credentialIdentify)})
+	case k.kind() != kindSubresource:
+		k.redirectToSiteLogin("")
 	default:
-		k.refuse(http.StatusForbidden, Refusal(k.site, key != ""))
+		k.refuse(http.StatusForbidden, RefusalMessageKey(k.site, key != ""))
 	}
 }
 
-// takePass turns a pass into a cookie, and leads to the address without it.
-func (k *knock) takePass() {
-	from, asks := strings.CutPrefix(k.pass, fromPass)
+// redeemCredential turns a pass into a cookie, and leads to the address without it.
+func (k *siteRequest) redeemCredential() {
+	loginHost, hasLoginHost := strings.CutPrefix(k.credential, credentialLoginHostPrefix)
 	switch {
-	case asks || k.pass == askPass:
-		k.toVisit(from)
-	case sharelink.IsKey(k.pass) && k.opensBy(k.pass):
-		k.setCookie(keyCookie, k.pass, keyLife)
-		k.redirect(k.below("/"))
-	case sharelink.IsKey(k.pass) && k.site.Shows(""):
-		k.redirect(k.below("/"))
-	case sharelink.IsKey(k.pass):
-		k.say(http.StatusForbidden, saying{Text: k.words().Say("gate.link.ended"), Link: k.below("/"), LinkText: k.words().Say("gate.login")})
+	case hasLoginHost || k.credential == credentialIdentify:
+		k.redirectToSiteLogin(loginHost)
+	case sharelink.IsKey(k.credential) && k.isValidLinkKey(k.credential):
+		k.setHostCookie(linkKeyCookie, k.credential, linkKeyTTL)
+		k.redirect(k.urlBelow("/"))
+	case sharelink.IsKey(k.credential) && k.site.IsVisibleTo(""):
+		k.redirect(k.urlBelow("/"))
+	case sharelink.IsKey(k.credential):
+		k.writeMessagePage(http.StatusForbidden, messagePage{Text: k.translator().Translate("gate.link.ended"), Link: k.urlBelow("/"), LinkText: k.translator().Translate("gate.login")})
 	default:
-		k.comeBack()
+		k.finishSiteLogin()
 	}
 }
 
-// toVisit sends a browser to the circle's pages, at a name of theirs at which it may be logged in.
-func (k *knock) toVisit(from string) {
-	names := k.cfg.Names()
+// redirectToSiteLogin sends a browser to the circle's pages, at a name of theirs at which it may be logged in.
+func (k *siteRequest) redirectToSiteLogin(loginHost string) {
+	names := k.cfg.CircleHosts()
 	if len(names) == 0 {
-		k.refuse(http.StatusForbidden, Refusal(k.site, false))
+		k.refuse(http.StatusForbidden, RefusalMessageKey(k.site, false))
 		return
 	}
-	if !slices.Contains(names, from) {
-		from = names[0]
+	if !slices.Contains(names, loginHost) {
+		loginHost = names[0]
 	}
-	asked := k.cookie(askedCookie) // several pages may be on their way
-	if asked == "" {
-		asked = rand.Text()
+	nonce := k.hostCookie(loginNonceCookie) // several pages may be on their way
+	if nonce == "" {
+		nonce = rand.Text()
 	}
-	k.setCookie(askedCookie, asked, askedLife)
-	k.redirect(secure(from, k.r) + VisitPath + "?" + url.Values{"site": {k.site.Name}, "at": {k.host()}, "n": {asked}, "to": {k.below("/")}}.Encode())
+	k.setHostCookie(loginNonceCookie, nonce, loginNonceTTL)
+	k.redirect(httpsOrigin(loginHost, k.r) + SiteLoginPath + "?" + url.Values{"site": {k.site.Name}, "at": {k.host()}, "n": {nonce}, "to": {k.urlBelow("/")}}.Encode())
 }
 
-// comeBack takes the ticket of the visit page. In another browser it is worth nothing: so nobody can make a visitor somebody else.
-func (k *knock) comeBack() {
-	who, err := k.cfg.Tickets.SpendTicket(k.pass, scope("back", k.site, k.host(), k.cookie(askedCookie)), backLife)
+// finishSiteLogin takes the ticket of the visit page. In another browser it is worth nothing: so nobody can make a visitor somebody else.
+func (k *siteRequest) finishSiteLogin() {
+	user, err := k.cfg.Tickets.RedeemScopedTicket(k.credential, ticketScope("back", k.site, k.host(), k.hostCookie(loginNonceCookie)), returnTicketTTL)
 	if err != nil {
-		k.say(http.StatusForbidden, saying{Text: k.words().Say("gate.late"), Link: k.below("/"), LinkText: k.words().Say("gate.again")})
+		k.writeMessagePage(http.StatusForbidden, messagePage{Text: k.translator().Translate("gate.late"), Link: k.urlBelow("/"), LinkText: k.translator().Translate("gate.again")})
 		return
 	}
-	ticket, err := k.cfg.Tickets.Ticket(who, scope("host", k.site, k.host()))
+	ticket, err := k.cfg.Tickets.IssueScopedTicket(user, ticketScope("host", k.site, k.host()))
 	if err != nil {
-		k.fail(err)
+		k.writeUnavailable(err)
 		return
 	}
-	k.setCookie(whoCookie, ticket, account.SessionLife)
-	k.redirect(k.below("/"))
+	k.setHostCookie(visitorCookie, ticket, account.SessionLifetime)
+	k.redirect(k.urlBelow("/"))
 }
 
-// cookie returns one of the host's, unless another site has caused the request.
-func (k *knock) cookie(name string) string {
-	if all := k.r.CookiesNamed(name); len(all) == 1 && k.r.TLS != nil && !cookie.Foreign(k.r) {
+// hostCookie returns one of the host's, unless another site has caused the request.
+func (k *siteRequest) hostCookie(name string) string {
+	if all := k.r.CookiesNamed(name); len(all) == 1 && k.r.TLS != nil && !cookie.IsCrossOrigin(k.r) {
 		return all[0].Value
 	}
 	return ""
 }
 
-func (k *knock) setCookie(name, value string, life time.Duration) {
-	http.SetCookie(k.w, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: int(life.Seconds()), Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode})
+func (k *siteRequest) setHostCookie(name, value string, maxAge time.Duration) {
+	http.SetCookie(k.w, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: int(maxAge.Seconds()), Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode})
 }
 
-// Question is a site's wish to know who visits, as it comes to VisitPath.
-type Question struct {
+// LoginRequest is a site's wish to know who visits, as it comes to SiteLoginPath.
+type LoginRequest struct {
 	Site site.Site
-	// Back is where the visitor was, for going on as a stranger.
-	Back string
+	// ReturnURL is where the visitor was, for going on as a stranger.
+	ReturnURL string
 
-	gate              *Gate
-	start, host, mark string
-	to                string
+	gate                    *Gate
+	siteOrigin, host, nonce string
+	returnPath              string
 }
 
-// Question reads the address of a request for VisitPath; space.ErrNotFound unless it names a site and one of its own host names.
-func (g *Gate) Question(r *http.Request) (Question, error) {
+// ParseLoginRequest reads the address of a request for SiteLoginPath; space.ErrNotFound unless it names a site and one of its own host names.
+func (g *Gate) ParseLoginRequest(r *http.Request) (LoginRequest, error) {
 	v := r.URL.Query()
-	s, err := g.cfg.Sites.Named(v.Get("site"))
+	s, err := g.cfg.Sites.ByName(v.Get("site"))
 	if err != nil {
-		return Question{}, err
+		return LoginRequest{}, err
 	}
-	q := Question{Site: s, gate: g, start: secure(v.Get("at"), r), host: v.Get("at"), mark: v.Get("n"), to: page.LocalPath(v.Get("to"))}
-	if name, ok := g.cfg.SiteOf(q.host); !ok || name != s.Name || q.mark == "" || !isHostName(q.host) {
-		return Question{}, space.ErrNotFound
+	q := LoginRequest{Site: s, gate: g, siteOrigin: httpsOrigin(v.Get("at"), r), host: v.Get("at"), nonce: v.Get("n"), returnPath: page.SafeRedirectPath(v.Get("to"))}
+	if name, ok := g.cfg.SiteForHost(q.host); !ok || name != s.Name || q.nonce == "" || !isHostName(q.host) {
+		return LoginRequest{}, space.ErrNotFound
 	}
-	q.Back = q.start + q.to
+	q.ReturnURL = q.siteOrigin + q.returnPath
 	return q, nil
 }
 
-// Answer returns the address that tells the site who somebody is: once, within a minute, in the browser that asked.
-func (q Question) Answer(who account.Session) (string, error) {
-	ticket, err := q.gate.cfg.Tickets.Ticket(who, scope("back", q.Site, q.host, q.mark))
-	return q.start + "/" + passed(ticket) + q.to[1:], err
+// CallbackURL returns the address that tells the site who somebody is: once, within a minute, in the browser that asked.
+func (q LoginRequest) CallbackURL(user account.Session) (string, error) {
+	ticket, err := q.gate.cfg.Tickets.IssueScopedTicket(user, ticketScope("back", q.Site, q.host, q.nonce))
+	return q.siteOrigin + "/" + credentialSegment(ticket) + q.returnPath[1:], err
 }
 
 func isHostName(host string) bool {

@@ -3,10 +3,10 @@ package access_test
 import "testing"
 
 // Rule: no new site gets a name under which a house has the circle's pages, or would have them.
-func TestHousesKeepTheirNames(t *testing.T) {
-	inCircle(t, func(c *circle) {
+func TestSiteNames_AvoidHouseNames(t *testing.T) {
+	withTestEnv(t, func(c *testEnv) {
 		for title, want := range map[string]string{"Oak Street": "oak-street-2", "Mill Lane House": "mill-lane-house-2", "Hen House": "hen-house"} {
-			if got, err := c.oak.Sites().FreeName(title); err != nil || got != want {
+			if got, err := c.oak.Sites().AvailableName(title); err != nil || got != want {
 				t.Errorf("%s: %q, %v; want %q", title, got, err, want)
 			}
 		}

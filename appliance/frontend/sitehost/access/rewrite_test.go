@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-const base = "/~eggs/=T/"
+const testBase = "/~eggs/=T/"
 
-func TestAddressesFromTheTopStayInTheSite(t *testing.T) {
+func TestRebasePage_RewritesRootRelativeURLs(t *testing.T) {
 	for _, want := range []string{ // § is a slash that becomes the base
 		`<a href="§">x</a><A HREF='§a b'>x</A><img src=§a.png alt="/b"><a href=§>x</a>`,
 		`<a href="//elsewhere.example/"></a><a href="/~choir/"></a><a href="a/b"></a><a href="https://e.example/a"></a>`,
@@ -20,32 +20,32 @@ func TestAddressesFromTheTopStayInTheSite(t *testing.T) {
 		`<meta http-equiv="refresh" content="0; URL=§new"><meta content="/a"><noscript><img src="§a"></noscript>`,
 		"\xef\xbb\xbf<p>Gr\xfc\xdfe\r\n<a\r\nhref = \"§\xe4\">&amp;<a href=\"/half",
 	} {
-		if got := rebasePage([]byte(strings.ReplaceAll(want, "§", "/")), base); string(got) != strings.ReplaceAll(want, "§", base) {
+		if got := rebasePage([]byte(strings.ReplaceAll(want, "§", "/")), testBase); string(got) != strings.ReplaceAll(want, "§", testBase) {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
 }
 
-func TestScriptsAreLeftAsTheyAre(t *testing.T) {
+func TestRebasePage_LeavesScriptsUnchanged(t *testing.T) {
 	script := `<script>x = '<a href="/a">'</script><script src="b.js"></script>`
-	got := string(rebasePage([]byte("<p>"+script), base))
+	got := string(rebasePage([]byte("<p>"+script), testBase))
 	if !strings.HasSuffix(got, script) || strings.Count(got, "importmap") != 1 || !strings.HasPrefix(got, "<p><script data-base") {
 		t.Errorf("got %s", got)
 	}
 }
 
-func TestAnAnswerStaysSealedAndWhole(t *testing.T) {
-	small, large := `<a href="/">`, `<a href="/">`+strings.Repeat("x", maxRebased)
+func TestSandboxWriter_EnforcesHeadersAndKeepsBodyIntact(t *testing.T) {
+	small, large := `<a href="/">`, `<a href="/">`+strings.Repeat("x", maxRewriteBytes)
 	for _, c := range []struct{ kind, encoding, body, want string }{
-		{"text/html; charset=utf-8", "", small, `<a href="` + base + `">`},
-		{"text/html", "gzip", small, `<a href="` + base + `">`},
+		{"text/html; charset=utf-8", "", small, `<a href="` + testBase + `">`},
+		{"text/html", "gzip", small, `<a href="` + testBase + `">`},
 		{"text/plain", "", small, small},
 		{"text/html", "", large, large},
 	} {
 		rec := httptest.NewRecorder()
-		w, body := &rebased{ResponseWriter: rec, base: base, reserve: func(int64) error { return nil }}, []byte(c.body)
+		w, body := &sandboxWriter{ResponseWriter: rec, base: testBase, reserveMemory: func(int64) error { return nil }}, []byte(c.body)
 		if c.encoding != "" {
-			body = pack(body)
+			body = gzipBytes(body)
 		}
 		for name, value := range map[string]string{"Content-Type": c.kind, "Content-Encoding": c.encoding, "Content-Security-Policy": "img-src *", "Set-Cookie": "a=b"} {
 			w.Header().Set(name, value)
@@ -55,9 +55,9 @@ func TestAnAnswerStaysSealedAndWhole(t *testing.T) {
 		w.finish()
 		got, h := rec.Body.Bytes(), rec.Result().Header
 		if c.encoding != "" {
-			got, _ = (&rebased{held: got, reserve: w.reserve}).unpack()
+			got, _ = (&sandboxWriter{buffered: got, reserveMemory: w.reserveMemory}).gunzipBuffered()
 		}
-		if string(got) != c.want || rec.Code != http.StatusOK || h.Get("Content-Security-Policy") != sandbox || h.Get("Set-Cookie") != "" {
+		if string(got) != c.want || rec.Code != http.StatusOK || h.Get("Content-Security-Policy") != sandboxPolicy || h.Get("Set-Cookie") != "" {
 			t.Errorf("%s %s: got %.60q with %v", c.kind, c.encoding, got, h)
 		}
 	}
@@ -81,8 +81,8 @@ func FuzzAddress(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, rest string) {
-		a, ok := parseAddress(rest)
-		if ok && (strings.HasPrefix(a.raw, "/") || strings.Contains(a.raw, `\`) || a.path[0] != '/' || strings.Contains(a.path+"/", "/../")) {
+		a, ok := parseSitePath(rest)
+		if ok && (strings.HasPrefix(a.rawPath, "/") || strings.Contains(a.rawPath, `\`) || a.path[0] != '/' || strings.Contains(a.path+"/", "/../")) {
 			t.Errorf("%q gives %+v", rest, a)
 		}
 	})

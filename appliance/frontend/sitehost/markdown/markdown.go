@@ -21,30 +21,30 @@ import (
 
 // What a page may cost. A text past one of these is shown as it was typed.
 const (
-	MaxBytes   = 1 << 20 // a long novel; the caller sees to it
-	maxMarks   = 100_000 // lines, cells and signs that mean something; each takes some 300 bytes while it is parsed
-	maxTangle  = 100e6   // the signs of each paragraph times its bytes, added up: what looking for their partners may take
-	maxNesting = 40      // quotes and lists that begin in one line
-	maxHTML    = 3 << 20 // bytes that come out
-	// maxParsing is for what nobody has foreseen.
-	maxParsing = 2 * time.Second
+	MaxSourceBytes    = 1 << 20 // a long novel; the caller sees to it
+	maxSyntaxElements = 100_000 // lines, cells and signs that mean something; each takes some 300 bytes while it is parsed
+	maxDelimiterCost  = 100e6   // the signs of each paragraph times its bytes, added up: what looking for their partners may take
+	maxNestingDepth   = 40      // quotes and lists that begin in one line
+	maxHTMLBytes      = 3 << 20 // bytes that come out
+	// maxParseTime is for what nobody has foreseen.
+	maxParseTime = 2 * time.Second
 )
 
-// errCostly: a text is past the limits.
-var errCostly = errors.New("too much for one page")
+// errTooComplex: a text is past the limits.
+var errTooComplex = errors.New("too much for one page")
 
-// Reader reads Markdown, with the quotation marks of each language. It is safe for concurrent use.
-type Reader struct {
-	byLang   map[string]goldmark.Markdown
-	patience time.Duration
+// Renderer reads Markdown, with the quotation marks of each language. It is safe for concurrent use.
+type Renderer struct {
+	enginesByLang map[string]goldmark.Markdown
+	parseTimeout  time.Duration
 }
 
 // New returns a Reader.
-func New() *Reader {
-	m := &Reader{map[string]goldmark.Markdown{}, maxParsing}
-	for _, w := range i18n.All() {
-		q := strings.Fields(w.Say("press.quotes"))
-		m.byLang[w.Lang()] = goldmark.New(
+func New() *Renderer {
+	m := &Renderer{map[string]goldmark.Markdown{}, maxParseTime}
+	for _, w := range i18n.Languages() {
+		q := strings.Fields(w.Translate("press.quotes"))
+		m.enginesByLang[w.Lang()] = goldmark.New(
 			goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute)),
 				extension.Strikethrough, extension.Linkify, extension.TaskList,
 				extension.NewTypographer(extension.WithTypographicSubstitutions(map[extension.TypographicPunctuation]string{
@@ -55,52 +55,52 @@ func New() *Reader {
 	return m
 }
 
-// tree is a parsed text.
-type tree struct {
+// document is a parsed text.
+type document struct {
 	root   ast.Node
 	source []byte
-	by     goldmark.Markdown
+	engine goldmark.Markdown
 }
 
-func (m *Reader) parse(source, lang string) (t tree, err error) {
-	if costly(source) {
-		return t, errCostly
+func (m *Renderer) parse(source, lang string) (t document, err error) {
+	if isTooComplex(source) {
+		return t, errTooComplex
 	}
 	defer func() {
 		if recover() != nil { // the watch's, or a fault of the parser: the text can still be read
-			err = errCostly
+			err = errTooComplex
 		}
 	}()
-	t = tree{source: []byte(source), by: m.byLang[WordsOf(lang).Lang()]}
-	t.root = t.by.Parser().Parse(text.NewReader(t.source), parser.WithContext(&watch{Context: parser.NewContext(), end: time.Now().Add(m.patience)}))
+	t = document{source: []byte(source), engine: m.enginesByLang[TranslatorFor(lang).Lang()]}
+	t.root = t.engine.Parser().Parse(text.NewReader(t.source), parser.WithContext(&deadlineContext{Context: parser.NewContext(), deadline: time.Now().Add(m.parseTimeout)}))
 	return t, nil
 }
 
-// costly counts what makes parsing slow or large.
-func costly(source string) bool {
-	var marks, tangle, columns, signs, length int
+// isTooComplex counts what makes parsing slow or large.
+func isTooComplex(source string) bool {
+	var elements, delimiterCost, columns, markupChars, length int
 	for line := range strings.Lines(source) {
 		rest := strings.TrimLeft(line, " \t>-+*0123456789.)")
 		prefix, blank := line[:len(line)-len(rest)], strings.TrimSpace(line) == ""
-		nesting, n := strings.Count(prefix, ">")+len(strings.Fields(prefix)), countSigns(line)
+		nesting, n := strings.Count(prefix, ">")+len(strings.Fields(prefix)), countMarkupChars(line)
 		if blank {
 			columns = 0
 		}
 		if blank || strings.Contains(strings.TrimLeft(prefix, " >"), " ") || strings.HasPrefix(rest, "|") { // a paragraph, an item, a row
-			signs, length = 0, 0
+			markupChars, length = 0, 0
 		}
 		columns = max(columns, strings.Count(line, "|")) // short rows are filled up
-		marks += 1 + n + nesting + 2*columns
-		tangle += (signs+n)*(length+len(line)) - signs*length
-		signs, length = signs+n, length+len(line)
-		if marks > maxMarks || tangle > maxTangle || nesting > maxNesting && strings.Trim(line, "-* \t\n") != "" {
+		elements += 1 + n + nesting + 2*columns
+		delimiterCost += (markupChars+n)*(length+len(line)) - markupChars*length
+		markupChars, length = markupChars+n, length+len(line)
+		if elements > maxSyntaxElements || delimiterCost > maxDelimiterCost || nesting > maxNestingDepth && strings.Trim(line, "-* \t\n") != "" {
 			return true
 		}
 	}
 	return false
 }
 
-func countSigns(line string) (n int) {
+func countMarkupChars(line string) (n int) {
 	for i := range len(line) {
 		if strings.IndexByte("*_~[]`<&\"'@", line[i]) >= 0 {
 			n++
@@ -109,28 +109,37 @@ func countSigns(line string) (n int) {
 	return n
 }
 
-// watch ends parsing that takes too long. The parser has no other way to be stopped, and asks its
+// deadlineContext ends parsing that takes too long. The parser has no other way to be stopped, and asks its
 // context at every line and sign.
-type watch struct {
+type deadlineContext struct {
 	parser.Context
-	end   time.Time
-	steps int
+	deadline time.Time
+	calls    int
 }
 
-func (w *watch) step() {
-	if w.steps++; w.steps%64 == 0 && time.Now().After(w.end) {
-		panic(errCostly)
+func (w *deadlineContext) checkDeadline() {
+	if w.calls++; w.calls%64 == 0 && time.Now().After(w.deadline) {
+		panic(errTooComplex)
 	}
 }
 
-func (w *watch) Get(k parser.ContextKey) any         { w.step(); return w.Context.Get(k) }
-func (w *watch) OpenedBlocks() []parser.Block        { w.step(); return w.Context.OpenedBlocks() }
-func (w *watch) LastDelimiter() *parser.Delimiter    { w.step(); return w.Context.LastDelimiter() }
-func (w *watch) RemoveDelimiter(d *parser.Delimiter) { w.step(); w.Context.RemoveDelimiter(d) }
-func (w *watch) IsInLinkLabel() bool                 { w.step(); return w.Context.IsInLinkLabel() }
+func (w *deadlineContext) Get(k parser.ContextKey) any { w.checkDeadline(); return w.Context.Get(k) }
+func (w *deadlineContext) OpenedBlocks() []parser.Block {
+	w.checkDeadline()
+	return w.Context.OpenedBlocks()
+}
+func (w *deadlineContext) LastDelimiter() *parser.Delimiter {
+	w.checkDeadline()
+	return w.Context.LastDelimiter()
+}
+func (w *deadlineContext) RemoveDelimiter(d *parser.Delimiter) {
+	w.checkDeadline()
+	w.Context.RemoveDelimiter(d)
+}
+func (w *deadlineContext) IsInLinkLabel() bool { w.checkDeadline(); return w.Context.IsInLinkLabel() }
 
-// plain returns what people read of a node, in one line.
-func (t tree) plain(n ast.Node) string {
+// plainText returns what people read of a node, in one line.
+func (t document) plainText(n ast.Node) string {
 	var b strings.Builder
 	w := bufio.NewWriterSize(&b, 256)
 	ast.Walk(n, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // fails only when this does
@@ -158,8 +167,8 @@ func (t tree) plain(n ast.Node) string {
 	return strings.Join(strings.Fields(html.UnescapeString(b.String())), " ")
 }
 
-// headline returns the first one of the first rank, or nil.
-func (t tree) headline() ast.Node {
+// firstHeadline returns the first one of the first rank, or nil.
+func (t document) firstHeadline() ast.Node {
 	for n := t.root.FirstChild(); n != nil; n = n.NextSibling() {
 		if h, ok := n.(*ast.Heading); ok && h.Level == 1 && h.HasChildren() {
 			return h
@@ -168,15 +177,15 @@ func (t tree) headline() ast.Node {
 	return nil
 }
 
-// only returns what is in a paragraph if all of it is of one kind, and else nil.
-func only[T ast.Node](t tree, paragraph ast.Node) (all []T) {
+// childrenIfAll returns what is in a paragraph if all of it is of one kind, and else nil.
+func childrenIfAll[T ast.Node](t document, paragraph ast.Node) (all []T) {
 	if paragraph == nil || paragraph.Kind() != ast.KindParagraph {
 		return nil
 	}
 	for n := paragraph.FirstChild(); n != nil; n = n.NextSibling() {
 		if one, ok := n.(T); ok && (n.FirstChild() == nil || n.FirstChild().Kind() != ast.KindImage) {
 			all = append(all, one)
-		} else if n.Kind() != ast.KindText || t.plain(n) != "" {
+		} else if n.Kind() != ast.KindText || t.plainText(n) != "" {
 			return nil
 		}
 	}
@@ -184,6 +193,6 @@ func only[T ast.Node](t tree, paragraph ast.Node) (all []T) {
 }
 
 // isProse reports whether a node is a paragraph with more than pictures or links.
-func (t tree) isProse(n ast.Node) bool {
-	return n != nil && n.Kind() == ast.KindParagraph && only[*ast.Image](t, n) == nil && only[*ast.Link](t, n) == nil && t.plain(n) != ""
+func (t document) isProse(n ast.Node) bool {
+	return n != nil && n.Kind() == ast.KindParagraph && childrenIfAll[*ast.Image](t, n) == nil && childrenIfAll[*ast.Link](t, n) == nil && t.plainText(n) != ""
 }

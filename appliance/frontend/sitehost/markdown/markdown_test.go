@@ -10,7 +10,7 @@ import (
 	markup "golang.org/x/net/html"
 )
 
-func TestPlainMarkdownIsLaidOut(t *testing.T) {
+func TestRenderArticle_Layout(t *testing.T) {
 	m := New()
 	for _, c := range []struct{ lang, text, want string }{
 		{"en", "# Hens\nA lead\n\n[Go](a.md)\n\n[Call](tel:1)\n\nText", `Hens<p class="lead">A lead</p><p class="buttons" data-paper="Call: 1"><a href="/~s/in/a.md" class="button">Go</a><a href="tel:1" class="button">Call</a></p><p>Text</p>`},
@@ -28,15 +28,15 @@ func TestPlainMarkdownIsLaidOut(t *testing.T) {
 		{"", "<script>x</script>\n\na <b onclick=x>b</b> [c](javascript:x) [d](java&#115;cript:x)", `<p>a b <a href="">c</a> <a href="">d</a></p>`},
 		{"", "---\nNote: no front matter\n\n---", "<hr><p>Note: no front matter</p><hr>"},
 	} {
-		a := m.Article(c.text, c.lang, Links{Top: "/~s/", From: "/in/page.md"})
-		if got := strings.ReplaceAll(a.Before+a.Headline+a.Head+a.Rest, "\n", ""); got != c.want {
+		a := m.RenderArticle(c.text, c.lang, LinkResolver{BaseURL: "/~s/", SourcePath: "/in/page.md"})
+		if got := strings.ReplaceAll(a.Preamble+a.Headline+a.Intro+a.Body, "\n", ""); got != c.want {
 			t.Errorf("%q:\n got %s\nwant %s", c.text, got, c.want)
 		}
 	}
 }
 
-// tangles are texts that take parsers of Markdown long, or much memory, by how often their part is repeated.
-func tangles(n int) map[string]string {
+// pathologicalInputs are texts that take parsers of Markdown long, or much memory, by how often their part is repeated.
+func pathologicalInputs(n int) map[string]string {
 	r := strings.Repeat
 	return map[string]string{
 		"quotes": r(">", n), "lists": r("- ", n) + "a", "stars": r("*a ", n), "nested stars": r("*a **a ", n) + r(" a** a*", n), "mixed": r("*a_ ", n), "threes": "a**b" + r("c* ", n),
@@ -45,10 +45,10 @@ func tangles(n int) map[string]string {
 	}
 }
 
-func TestWhatAPageMayCost(t *testing.T) {
+func TestRenderArticle_EnforcesCostLimits(t *testing.T) {
 	m := New()
-	for name, text := range tangles(40_000) {
-		if a := m.Article(text, "", Links{Top: "/", From: "/a.md"}); !a.Typed || !strings.Contains(a.Rest, html.EscapeString(text)) {
+	for name, text := range pathologicalInputs(40_000) {
+		if a := m.RenderArticle(text, "", LinkResolver{BaseURL: "/", SourcePath: "/a.md"}); !a.IsRawSource || !strings.Contains(a.Body, html.EscapeString(text)) {
 			t.Errorf("%s: is laid out, or not whole", name)
 		}
 	}
@@ -57,27 +57,27 @@ func TestWhatAPageMayCost(t *testing.T) {
 		"a list":  strings.Repeat("- [A song](song.pdf), *slowly*\n", 3000),
 		"a table": "|a|b|c|d|\n|-|-|-|-|\n" + strings.Repeat("| Eggs | 12 | **3.50** | [more](eggs) |\n", 1500),
 	} {
-		if len(text) > MaxBytes || costly(text) {
+		if len(text) > MaxSourceBytes || isTooComplex(text) {
 			t.Errorf("%s of %d bytes is too much", name, len(text))
 		}
 	}
-	if m.patience = -1; !m.Article(strings.Repeat("*a* ", 100), "", Links{}).Typed {
+	if m.parseTimeout = -1; !m.RenderArticle(strings.Repeat("*a* ", 100), "", LinkResolver{}).IsRawSource {
 		t.Error("parsing goes on when its time is up")
 	}
 }
 
 // Rule: no text brings an element, an attribute or a script of its own into a page.
 func FuzzMarkdown(f *testing.F) {
-	for _, text := range tangles(3) {
+	for _, text := range pathologicalInputs(3) {
 		f.Add(text)
 	}
 	f.Add("---\ntitle: \"a\ndate: 1.1.1\nlang: x\n---\n# <i>\n[a](tel:\"><x> \"t\")\n\n![\"<x>](\"x.mp4)\n<javascript:x>\n- [ ] a\n\n|a|\n|:-|\n```\"><x>\n")
 	m := New()
 	allowed := regexp.MustCompile(`^(p|a|br|hr|h[1-6]|em|strong|del|code|pre|ul|ol|li|blockquote|div|table|thead|tbody|tr|th|td|figure|figcaption|img|video|audio|input)( (class|id|href|src|alt|title|loading|start|align|hidden|checked|disabled|type|controls|preload|aria-label|data-paper))*$`)
 	f.Fuzz(func(t *testing.T, text string) {
-		m.Summary(text, "a.md")
-		a := m.Article(text, "", Links{Top: "/", From: "/a.md"})
-		for z := markup.NewTokenizer(strings.NewReader(a.Before + a.Headline + a.Head + a.Rest)); z.Next() != markup.ErrorToken; {
+		m.Summarize(text, "a.md")
+		a := m.RenderArticle(text, "", LinkResolver{BaseURL: "/", SourcePath: "/a.md"})
+		for z := markup.NewTokenizer(strings.NewReader(a.Preamble + a.Headline + a.Intro + a.Body)); z.Next() != markup.ErrorToken; {
 			if token := z.Token(); token.Type != markup.TextToken {
 				tag := token.Data
 				for _, attr := range token.Attr {

@@ -18,24 +18,24 @@ func BenchmarkAnswers(b *testing.B) {
 	all := starterFiles(b, "club", "Choir", nil)
 	all["static.html"] = strings.Repeat("<p>The hens are out and about, and the eggs are fresh.</p>\n", 70)
 	dir := b.TempDir()
-	w := newWorld(b, all)
+	w := newTestEnv(b, all)
 	w.must(nil, os.WriteFile(filepath.Join(dir, "static.html"), []byte(all["static.html"]), 0o600))
-	anew := http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
-		w.press.cache = newCache(cacheBytes)
+	uncached := http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		w.renderer.cache = newLRUCache(maxCacheBytes)
 		w.ServeHTTP(out, r)
 	})
-	b.Run("floor", func(b *testing.B) { measure(b, http.FileServer(http.Dir(dir)), "/static.html") })
-	b.Run("static", func(b *testing.B) { measure(b, w, "/~eggs/static") })
-	b.Run("markdown", func(b *testing.B) { measure(b, w, "/~eggs/") })
-	b.Run("markdown-first", func(b *testing.B) { measure(b, anew, "/~eggs/") })
+	b.Run("floor", func(b *testing.B) { benchmarkHandler(b, http.FileServer(http.Dir(dir)), "/static.html") })
+	b.Run("static", func(b *testing.B) { benchmarkHandler(b, w, "/~eggs/static") })
+	b.Run("markdown", func(b *testing.B) { benchmarkHandler(b, w, "/~eggs/") })
+	b.Run("markdown-first", func(b *testing.B) { benchmarkHandler(b, uncached, "/~eggs/") })
 }
 
-func measure(b *testing.B, h http.Handler, path string) {
+func benchmarkHandler(b *testing.B, h http.Handler, path string) {
 	server := httptest.NewServer(h)
 	defer server.Close()
 	client := server.Client()
 	client.Transport.(*http.Transport).DisableCompression = true
-	before := processorTime(b)
+	before := cpuTime(b)
 	for b.Loop() {
 		resp, err := client.Get(server.URL + path)
 		if err != nil || resp.StatusCode != http.StatusOK {
@@ -44,10 +44,10 @@ func measure(b *testing.B, h http.Handler, path string) {
 		io.Copy(io.Discard, resp.Body)
 		resp.Body.Close()
 	}
-	b.ReportMetric(float64(b.N)/(processorTime(b)-before).Seconds(), "answers/cpu-s")
+	b.ReportMetric(float64(b.N)/(cpuTime(b)-before).Seconds(), "answers/cpu-s")
 }
 
-func processorTime(b *testing.B) time.Duration {
+func cpuTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		b.Fatal(err)

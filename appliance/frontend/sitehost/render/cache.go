@@ -7,43 +7,45 @@ import (
 	"redhen/provision/ident"
 )
 
-// key names something that was worked out from a site. It names all that went into it, so
+// cacheKey names something that was worked out from a site. It names all that went into it, so
 // nothing in the cache is ever out of date.
-type key struct {
+type cacheKey struct {
 	site ident.ShardID
-	// what it is, of which version of a file or digest of a folder, and for which address
-	what, of, at string
+	// kind it is, of which version of a file or digest of a folder, and for which address
+	kind, version, path string
 }
 
-// sized is what can be kept.
-type sized interface {
+// cacheable is what can be kept.
+type cacheable interface {
 	// Size is about how many bytes it holds on to.
 	Size() int
 }
 
-type kept struct {
-	key   key
-	value sized
-	bytes int
+type cacheEntry struct {
+	key   cacheKey
+	value cacheable
+	size  int
 }
 
-// keptBytes is about what an entry takes beside its value.
-const keptBytes = 400
+// cacheEntryOverhead is about what an entry takes beside its value.
+const cacheEntryOverhead = 400
 
-// cache keeps what was asked for last.
-type cache struct {
-	limit int // bytes
+// lruCache keeps what was asked for last.
+type lruCache struct {
+	maxBytes int // bytes
 
-	mu    sync.Mutex // guards what follows
-	bytes int
-	byKey map[key]*list.Element
-	order list.List // of kept, the last used in front
+	mu        sync.Mutex // guards what follows
+	usedBytes int
+	byKey     map[cacheKey]*list.Element
+	order     list.List // of kept, the last used in front
 }
 
-func newCache(limit int) *cache { return &cache{limit: limit, byKey: map[key]*list.Element{}} }
+func newLRUCache(maxBytes int) *lruCache {
+	return &lruCache{maxBytes: maxBytes, byKey: map[cacheKey]*list.Element{}}
+}
 
 // get returns nil for what is not there.
-func (c *cache) get(k key) sized {
+func (c *lruCache) get(k cacheKey) cacheable {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e := c.byKey[k]
@@ -51,20 +53,20 @@ func (c *cache) get(k key) sized {
 		return nil
 	}
 	c.order.MoveToFront(e)
-	return e.Value.(kept).value
+	return e.Value.(cacheEntry).value
 }
 
-func (c *cache) put(k key, value sized) {
-	entry := kept{k, value, keptBytes + len(k.at) + value.Size()}
+func (c *lruCache) put(k cacheKey, value cacheable) {
+	entry := cacheEntry{k, value, cacheEntryOverhead + len(k.path) + value.Size()}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byKey[k] != nil {
 		return
 	}
 	c.byKey[k] = c.order.PushFront(entry)
-	for c.bytes += entry.bytes; c.bytes > c.limit; {
-		last := c.order.Remove(c.order.Back()).(kept)
+	for c.usedBytes += entry.size; c.usedBytes > c.maxBytes; {
+		last := c.order.Remove(c.order.Back()).(cacheEntry)
 		delete(c.byKey, last.key)
-		c.bytes -= last.bytes
+		c.usedBytes -= last.size
 	}
 }

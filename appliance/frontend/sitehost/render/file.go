@@ -13,85 +13,85 @@ import (
 )
 
 const (
-	maxKept   = 64 << 10 // of a file whose bytes stay in memory
-	maxPacked = 4 << 20  // of a file that is packed; that is done once
+	maxCachedFileBytes = 64 << 10 // of a file whose bytes stay in memory
+	maxGzipFileBytes   = 4 << 20  // of a file that is packed; that is done once
 )
 
-// file answers with a file as it is.
-func (e *edition) file(ctx context.Context, n entry) (answer, error) {
-	limit, turn := int64(maxKept), places(nil)
-	if media, _ := mediaOfName(n.path); packs(media) && n.bytes > maxKept && n.bytes <= maxPacked {
-		limit, turn = maxPacked, e.reading
+// respondWithFile answers with a file as it is.
+func (e *siteView) respondWithFile(ctx context.Context, n dirEntry) (response, error) {
+	limit, sem := int64(maxCachedFileBytes), semaphore(nil)
+	if media, _ := mediaTypeByName(n.path); isCompressible(media) && n.size > maxCachedFileBytes && n.size <= maxGzipFileBytes {
+		limit, sem = maxGzipFileBytes, e.readSlots
 	}
-	b, err := fromFile(ctx, e, key{what: "file", of: n.tag, at: n.path}, turn, func() (*body, error) { return e.describe(ctx, n, limit) })
-	if err != nil || b.plain != nil {
-		return answer{body: b}, err
+	b, err := cachedFromFile(ctx, e, cacheKey{kind: "file", version: n.version, path: n.path}, sem, func() (*responseBody, error) { return e.loadBody(ctx, n, limit) })
+	if err != nil || b.uncompressed != nil {
+		return response{responseBody: b}, err
 	}
 	f, err := e.openFile(ctx, n)
-	if err == nil && !f.Near() { // once the status is sent, nobody can be told that the bytes are out of reach
+	if err == nil && !f.IsLocal() { // once the status is sent, nobody can be told that the bytes are out of reach
 		if _, err = f.ReadAt(make([]byte, 1), 0); err != nil {
 			f.Close()
-			return answer{}, err
+			return response{}, err
 		}
 	}
-	return answer{body: b, file: f}, err
+	return response{responseBody: b, file: f}, err
 }
 
-// describe reads a file up to a limit.
-func (e *edition) describe(ctx context.Context, n entry, limit int64) (*body, error) {
-	fingerprint, info, err := e.fs.Content(ctx, e.visit.Top()+n.path)
+// loadBody reads a file up to a limit.
+func (e *siteView) loadBody(ctx context.Context, n dirEntry, limit int64) (*responseBody, error) {
+	fingerprint, info, err := e.fs.StatWithFingerprint(ctx, e.visit.RootDir()+n.path)
 	if err != nil {
-		return nil, changed(err)
+		return nil, mapChangeError(err)
 	}
-	if info.ETag() != n.tag {
-		return nil, errChanged
+	if info.ETag() != n.version {
+		return nil, errSiteChanged
 	}
-	head, err := e.read(ctx, n, limit)
+	head, err := e.readPrefix(ctx, n, limit)
 	if err != nil {
 		return nil, err
 	}
-	media, known := mediaOfName(n.path)
+	media, known := mediaTypeByName(n.path)
 	if !known {
-		media = filetype.Of(n.name(), head[:min(len(head), filetype.HeadSize)]).Media
+		media = filetype.Detect(n.name(), head[:min(len(head), filetype.SniffLen)]).MediaType
 	}
-	b := &body{media: media + charset(media, head), tag: tagOf(fmt.Append(nil, fingerprint))}
-	if n.bytes <= maxKept {
-		b.plain = head
+	b := &responseBody{mediaType: media + charsetParam(media, head), etag: computeETag(fmt.Append(nil, fingerprint))}
+	if n.size <= maxCachedFileBytes {
+		b.uncompressed = head
 	}
-	if n.bytes <= limit && packs(media) {
-		b.packed = pack(head)
+	if n.size <= limit && isCompressible(media) {
+		b.gzipped = gzipIfSmaller(head)
 	}
 	return b, nil
 }
 
-// declared finds the coding that HTML, CSS or XML name for themselves.
-var declared = regexp.MustCompile(`(?i)(?:<meta[^>]+charset\s*=|^@charset|<\?xml[^>]+encoding\s*=)\s*["']?([\w-]+)`)
+// declaredCharsetPattern finds the coding that HTML, CSS or XML name for themselves.
+var declaredCharsetPattern = regexp.MustCompile(`(?i)(?:<meta[^>]+charset\s*=|^@charset|<\?xml[^>]+encoding\s*=)\s*["']?([\w-]+)`)
 
-// charset returns the parameter that has browsers read a text as it was meant.
-func charset(media string, text []byte) string {
+// charsetParam returns the parameter that has browsers read a text as it was meant.
+func charsetParam(media string, text []byte) string {
 	if !strings.HasPrefix(media, "text/") && !strings.HasSuffix(media, "xml") {
 		return ""
 	}
-	c := codingOf(text)
-	if m := declared.FindSubmatch(text[:min(len(text), 1024)]); m != nil && !c.Marked && !strings.HasPrefix(strings.ToLower(c.Name), "utf-") &&
+	c := detectCharset(text)
+	if m := declaredCharsetPattern.FindSubmatch(text[:min(len(text), 1024)]); m != nil && !c.HasBOM && !strings.HasPrefix(strings.ToLower(c.Name), "utf-") &&
 		!bytes.HasPrefix(bytes.ToLower(m[1]), []byte("utf")) {
 		return "; charset=" + string(m[1]) // its word is better than our guess
 	}
 	return "; charset=" + c.Name
 }
 
-// codingOf judges a text by where it has letters that ASCII has not.
-func codingOf(text []byte) textcharset.Coding {
-	const telling = 32 << 10
-	if first := bytes.IndexFunc(text, func(r rune) bool { return r >= utf8.RuneSelf || r == 0 }); first > telling/2 {
-		text = text[first-telling/4:]
+// detectCharset judges a text by where it has letters that ASCII has not.
+func detectCharset(text []byte) textcharset.Encoding {
+	const sampleBytes = 32 << 10
+	if first := bytes.IndexFunc(text, func(r rune) bool { return r >= utf8.RuneSelf || r == 0 }); first > sampleBytes/2 {
+		text = text[first-sampleBytes/4:]
 	}
-	return textcharset.Of(text[:min(len(text), telling)])
+	return textcharset.Detect(text[:min(len(text), sampleBytes)])
 }
 
 // readText returns the beginning of a text in UTF-8, with one kind of line end.
-func (e *edition) readText(ctx context.Context, n entry, limit int64) (string, error) {
-	b, err := e.read(ctx, n, limit)
-	text := strings.ReplaceAll(codingOf(b).Read(b), "\r\n", "\n")
+func (e *siteView) readText(ctx context.Context, n dirEntry, limit int64) (string, error) {
+	b, err := e.readPrefix(ctx, n, limit)
+	text := strings.ReplaceAll(detectCharset(b).Decode(b), "\r\n", "\n")
 	return strings.ReplaceAll(text, "\r", "\n"), err
 }

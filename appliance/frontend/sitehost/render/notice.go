@@ -11,76 +11,76 @@ import (
 	"redhen/appliance/frontend/sitehost/markdown"
 )
 
-// notice is a page of our own, in the visitor's language.
-type notice struct {
+// noticePage is a page of our own, in the visitor's language.
+type noticePage struct {
 	Title, Text string
-	// Home offers the way to the first page.
-	Home bool
+	// ShowHomeLink offers the way to the first page.
+	ShowHomeLink bool
 }
 
-func (p *Press) notice(v site.Visit, status int, n notice) answer {
-	return answer{body: p.print(n.on(&sheet{Site: v.Site.Title, Style: p.styleAt(v.Base)}, v)), status: status}
+func (p *Renderer) noticeResponse(v site.Visit, status int, n noticePage) response {
+	return response{responseBody: p.executeLayout(n.applyTo(&pageData{SiteTitle: v.Site.Title, StyleURL: p.defaultStyleURL(v.BasePath)}, v)), status: status}
 }
 
-func (n notice) on(s *sheet, v site.Visit) *sheet {
-	s.Words, s.Lang, s.Title = v.Words, v.Words.Lang(), n.Title
+func (n noticePage) applyTo(s *pageData, v site.Visit) *pageData {
+	s.Translator, s.Lang, s.Title = v.Translator, v.Translator.Lang(), n.Title
 	head := `<p class="lead">` + html.EscapeString(n.Text) + "</p>\n"
-	if n.Home {
-		head += fmt.Sprintf(`<p class="buttons"><a class="button" href="%s">%s</a></p>`, html.EscapeString(v.Base), html.EscapeString(v.Words.Say("press.home")))
+	if n.ShowHomeLink {
+		head += fmt.Sprintf(`<p class="buttons"><a class="button" href="%s">%s</a></p>`, html.EscapeString(v.BasePath), html.EscapeString(v.Translator.Translate("press.home")))
 	}
-	s.Head = template.HTML(head)
+	s.Intro = template.HTML(head)
 	return s
 }
 
-// missing answers for an address that has nothing: with the site's page for that, or with ours.
-func (e *edition) missing(ctx context.Context) (a answer, err error) {
-	top, err := e.list(ctx, e.top)
+// respondNotFound answers for an address that has nothing: with the site's page for that, or with ours.
+func (e *siteView) respondNotFound(ctx context.Context) (a response, err error) {
+	root, err := e.listFolder(ctx, e.root)
 	if err != nil {
 		return a, err
 	}
-	if own, ok := top.page("404"); ok {
-		a, err = e.fileOrPage(ctx, own, top.address(own))
+	if custom, ok := root.findPage("404"); ok {
+		a, err = e.respondWithFileOrPage(ctx, custom, root.canonicalPath(custom))
 		a.status = http.StatusNotFound
 		return a, err
 	}
 	v := e.visit
-	a.body, err = fromLists(e, key{what: "missing " + v.Words.Lang(), of: e.top.tag, at: v.Base + "\x00" + v.Site.Title}, func() (*body, error) {
-		s := &sheet{Site: v.Site.Title, Style: e.styleAt(v.Base)}
-		if index, _ := top.index(); index.isMarkdown() { // a style of another kind of site does not know our page
+	a.responseBody, err = cachedFromListings(e, cacheKey{kind: "missing " + v.Translator.Lang(), version: e.root.version, path: v.BasePath + "\x00" + v.Site.Title}, func() (*responseBody, error) {
+		s := &pageData{SiteTitle: v.Site.Title, StyleURL: e.defaultStyleURL(v.BasePath)}
+		if index, _ := root.findIndex(); index.isMarkdown() { // a style of another kind of site does not know our page
 			var err error
-			if s, _, err = e.frame(ctx, markdown.Summary{}, "404"); err != nil {
+			if s, _, err = e.basePageData(ctx, markdown.Summary{}, "404"); err != nil {
 				return nil, err
 			}
 		}
-		return e.print(notice{Title: v.Words.Say("press.missing"), Text: v.Words.Say("press.missing.text"), Home: true}.on(s, v)), nil
+		return e.executeLayout(noticePage{Title: v.Translator.Translate("press.missing"), Text: v.Translator.Translate("press.missing.text"), ShowHomeLink: true}.applyTo(s, v)), nil
 	})
 	a.status = http.StatusNotFound
 	return a, err
 }
 
-// noIndex answers for a site without a first page, with the pages that it has.
-func (e *edition) noIndex(ctx context.Context) (answer, error) {
-	o, err := e.outline(ctx)
+// respondNoHomePage answers for a site without a first page, with the pages that it has.
+func (e *siteView) respondNoHomePage(ctx context.Context) (response, error) {
+	o, err := e.loadOutline(ctx)
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	v := e.visit
-	n := notice{Title: v.Site.Title, Text: v.Words.Say("press.soon")}
+	n := noticePage{Title: v.Site.Title, Text: v.Translator.Translate("press.soon")}
 	if len(o.pages) > 0 {
-		n.Text = v.Words.Say("press.pages")
+		n.Text = v.Translator.Translate("press.pages")
 	}
-	s := n.on(&sheet{Site: v.Site.Title, Style: e.styleAt(v.Base)}, v)
-	if v.Draft || v.Who != "" && v.Site.MadeBy(v.Who) {
-		advice := v.Words.Say("press.no-index")
-		if e.top.path == "" && !v.Draft {
-			advice = v.Words.Say("press.unpublished")
+	s := n.applyTo(&pageData{SiteTitle: v.Site.Title, StyleURL: e.defaultStyleURL(v.BasePath)}, v)
+	if v.IsDraft || v.User != "" && v.Site.HasEditor(v.User) {
+		advice := v.Translator.Translate("press.no-index")
+		if e.root.path == "" && !v.IsDraft {
+			advice = v.Translator.Translate("press.unpublished")
 		}
-		s.Rest = template.HTML(`<p class="note">` + html.EscapeString(advice) + "</p>")
+		s.Body = template.HTML(`<p class="note">` + html.EscapeString(advice) + "</p>")
 	}
 	for _, l := range o.pages {
-		if l.within() == "" {
-			s.List = append(s.List, e.item(s, l))
+		if l.parentPath() == "" {
+			s.List = append(s.List, e.newLinkItem(s, l))
 		}
 	}
-	return answer{body: e.print(s), status: http.StatusNotFound}, nil
+	return response{responseBody: e.executeLayout(s), status: http.StatusNotFound}, nil
 }

@@ -14,15 +14,15 @@ import (
 )
 
 // Debian's python3-feedparser is what many feed readers are built on.
-func TestAFeedReaderReadsTheFeed(t *testing.T) {
-	w := newWorld(t, files{"index.md": "# Hens & <Co\n\nAll about the hens"})
-	w.get("").lacks("feed.xml", "<nav")
-	w.get("feed.xml").is(404)
-	w.put(site.Public, files{"news/2026-03-01 Grüße.md": "# One ]]> \\<b\\> \x01\n\nSee [this](../about) and ![a hen](hen.jpg)", "news/b.md": "---\ndate: 2026-04-02T10:00:00+02:00\n---\nTwo"})
-	feed := w.get("feed.xml").is(200).says("Content-Type", "application/atom+xml; charset=utf-8").Body.String()
+func TestFeed_ParsesWithFeedparser(t *testing.T) {
+	w := newTestEnv(t, fileContents{"index.md": "# Hens & <Co\n\nAll about the hens"})
+	w.get("").assertNotContains("feed.xml", "<nav")
+	w.get("feed.xml").assertStatus(404)
+	w.putFiles(site.PublicDir, fileContents{"news/2026-03-01 Grüße.md": "# One ]]> \\<b\\> \x01\n\nSee [this](../about) and ![a hen](hen.jpg)", "news/b.md": "---\ndate: 2026-04-02T10:00:00+02:00\n---\nTwo"})
+	feed := w.get("feed.xml").assertStatus(200).assertHeader("Content-Type", "application/atom+xml; charset=utf-8").Body.String()
 	ids := regexp.MustCompile(`<id>.*</id>`)
-	w.visit.Origin, w.visit.Base = "https://eggs.example", "/"
-	w.get("feed.xml").has(ids.FindAllString(feed, -1)...).has("https://eggs.example/news/b").lacks("box.test")
+	w.visit.Origin, w.visit.BasePath = "https://eggs.example", "/"
+	w.get("feed.xml").assertContains(ids.FindAllString(feed, -1)...).assertContains("https://eggs.example/news/b").assertNotContains("box.test")
 
 	const python = "/usr/bin/python3"
 	reader := exec.Command(python, "-X", "utf8", "-c", `import feedparser, sys

@@ -12,82 +12,82 @@ import (
 // to all other houses wait in it. Then visitors get half of what the box was sending to them and to its own people together;
 // after a quiet while they get more in small steps.
 const (
-	firstRate = 625_000   // bytes a second: half of 10 Mbit/s
-	leastRate = 125_000   // whatever people send themselves
-	mostRate  = 2_500_000 // and all where there is no other house to tell
+	initialRate = 625_000   // bytes a second: half of 10 Mbit/s
+	minRate     = 125_000   // whatever people send themselves
+	maxRate     = 2_500_000 // and all where there is no other house to tell
 
-	queueing  = 60 * time.Millisecond // by which a beat may be slower than at its best
-	beat      = 1100 * time.Millisecond
-	drains    = 4 * time.Second  // after a cut, until beats are believed again
-	quiet     = time.Minute      // after a cut, until the rate grows again
-	bestHolds = 10 * time.Minute // to twice that
+	maxQueueDelay   = 60 * time.Millisecond // by which a beat may be slower than at its best
+	sampleInterval  = 1100 * time.Millisecond
+	queueDrainTime  = 4 * time.Second  // after a cut, until beats are believed again
+	rateGrowthDelay = time.Minute      // after a cut, until the rate grows again
+	minRTTWindow    = 10 * time.Minute // to twice that
 )
 
-// gauge finds the rate.
-type gauge struct {
-	trips func() map[ident.BoxID]time.Duration
+// rateEstimator finds the rate.
+type rateEstimator struct {
+	roundTrips func() map[ident.BoxID]time.Duration
 
-	taken, sent atomic.Int64 // bytes since the last look: by visitors, and by all as far as doors tell
+	visitorBytes, totalBytes atomic.Int64 // bytes since the last look: by visitors, and by all as far as doors tell
 
-	mu           sync.Mutex // guards what follows
-	rate         int64
-	looked, cut  time.Time
-	sending      [5]int64 // bytes a second between the last looks, the newest first
-	held         bool     // visitors waited since the last look
-	slow         int      // looks in a row that found a queue
-	best, before map[ident.BoxID]time.Duration
-	period       time.Time // when best began
+	mu                  sync.Mutex // guards what follows
+	rate                int64
+	lastSample, lastCut time.Time
+	recentRates         [5]int64 // bytes a second between the last looks, the newest first
+	backlogged          bool     // visitors waited since the last look
+	congestedSamples    int      // looks in a row that found a queue
+	minRTT, prevMinRTT  map[ident.BoxID]time.Duration
+	windowStart         time.Time // when best began
 }
 
-// now returns the rate; held: a visitor waits for the line.
-func (g *gauge) now(held bool) int64 {
+// updateRate returns the rate; held: a visitor waits for the line.
+func (g *rateEstimator) updateRate(backlogged bool) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.held = g.held || held; time.Since(g.looked) >= beat {
-		copy(g.sending[1:], g.sending[:])
-		g.sending[0] = int64(float64(max(g.taken.Swap(0), g.sent.Swap(0))) / time.Since(g.looked).Seconds())
-		g.adapt(g.queued())
-		g.looked, g.held = time.Now(), false
+	if g.backlogged = g.backlogged || backlogged; time.Since(g.lastSample) >= sampleInterval {
+		copy(g.recentRates[1:], g.recentRates[:])
+		g.recentRates[0] = int64(float64(max(g.visitorBytes.Swap(0), g.totalBytes.Swap(0))) / time.Since(g.lastSample).Seconds())
+		g.adjustRate(g.isCongested())
+		g.lastSample, g.backlogged = time.Now(), false
 	}
 	return g.rate
 }
 
-// queued reports whether the last beats to all other houses were slow.
-func (g *gauge) queued() bool {
-	if time.Since(g.period) > bestHolds {
-		g.before, g.best, g.period = g.best, map[ident.BoxID]time.Duration{}, time.Now()
+// isCongested reports whether the last beats to all other houses were slow.
+func (g *rateEstimator) isCongested() bool {
+	if time.Since(g.windowStart) > minRTTWindow {
+		g.prevMinRTT, g.minRTT, g.windowStart = g.minRTT, map[ident.BoxID]time.Duration{}, time.Now()
 	}
-	trips := g.trips()
+	trips := g.roundTrips()
 	all := len(trips) > 0
-	for box, trip := range trips {
-		if best, ok := g.best[box]; !ok || trip < best {
-			g.best[box] = trip
+	for box, rtt := range trips {
+		if best, ok := g.minRTT[box]; !ok || rtt < best {
+			g.minRTT[box] = rtt
 		}
-		usual := g.best[box]
-		if before, ok := g.before[box]; ok {
-			usual = min(usual, before)
+		baseline := g.minRTT[box]
+		if before, ok := g.prevMinRTT[box]; ok {
+			baseline = min(baseline, before)
 		}
-		all = all && trip > usual+queueing
+		all = all && rtt > baseline+maxQueueDelay
 	}
 	return all
 }
 
-// line is the most that was sent of late, over two looks: bytes wait in sockets before they wait at the router.
-func (g *gauge) line() (most int64) {
-	for i := range len(g.sending) - 1 {
-		most = max(most, (g.sending[i]+g.sending[i+1])/2)
+// peakRate is the most that was sent of late, over two looks: bytes wait in sockets before they wait at the router.
+func (g *rateEstimator) peakRate() (peak int64) {
+	for i := range len(g.recentRates) - 1 {
+		peak = max(peak, (g.recentRates[i]+g.recentRates[i+1])/2)
 	}
-	return most
+	return peak
 }
 
-func (g *gauge) adapt(queued bool) {
-	since := time.Since(g.cut)
-	if !queued || !g.held || since < drains {
-		g.slow = 0
-	} else if g.slow++; g.slow > 1 { // one alone may be the machine
-		g.rate, g.cut, g.slow = min(max(g.line()/2, leastRate), g.rate+g.rate/8, mostRate), time.Now(), 0
+func (g *rateEstimator) adjustRate(congested bool) {
+	since := time.Since(g.lastCut)
+	if !congested || !g.backlogged || since < queueDrainTime {
+		g.congestedSamples = 0
+	} else if g.congestedSamples++; g.congestedSamples > 1 { // one alone may be the machine
+		g.rate, g.lastCut, g.congestedSamples = min(max(g.peakRate()/2, minRate), g.rate+g.rate/8, maxRate), time.Now(), 0
 	}
-	if !queued && g.held && since > quiet {
-		g.rate = min(g.rate+g.rate/20, mostRate)
+	if !congested && g.backlogged && since > rateGrowthDelay {
+		g.rate = min(g.rate+g.rate/20, maxRate)
 	}
 }

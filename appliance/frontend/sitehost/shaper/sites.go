@@ -12,146 +12,146 @@ import (
 )
 
 const (
-	filmRate  = 500_000 // bytes a second
-	filmStart = 4 * time.Second
-	large     = 2 << 20 // bytes; more take a place among the files, or the films
-	headers   = 400     // bytes that an answer costs without a body
+	videoRate           = 500_000 // bytes a second
+	videoHeadStart      = 4 * time.Second
+	largeResponseBytes  = 2 << 20 // bytes; more take a place among the files, or the films
+	headerOverheadBytes = 400     // bytes that an answer costs without a body
 
-	crowdedFor = time.Minute            // for the place of an answer: the line may be slow
-	computing  = 100 * time.Millisecond // what takes longer waits for something else than the processor
-	listening  = 2 * time.Second        // what has said nothing for so long waits for news, and needs no place
+	responseSlotTimeout = time.Minute            // for the place of an answer: the line may be slow
+	maxComputeTime      = 100 * time.Millisecond // what takes longer waits for something else than the processor
+	longPollThreshold   = 2 * time.Second        // what has said nothing for so long waits for news, and needs no place
 )
 
-// Sites returns next within the share of the visitors. When the month is spent, only people of the circle get through.
-func (l *Line) Sites(next site.Server) site.Server { return sites{l, next} }
+// WrapSiteServer returns next within the share of the visitors. When the month is spent, only people of the circle get through.
+func (l *Shaper) WrapSiteServer(next site.Server) site.Server { return shapedServer{l, next} }
 
-type sites struct {
-	line *Line
-	next site.Server
+type shapedServer struct {
+	shaper *Shaper
+	next   site.Server
 }
 
 // ServeSite implements site.Server.
-func (s sites) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
-	if !Outside(source(r)) {
+func (s shapedServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
+	if !IsExternal(clientAddr(r)) {
 		s.next.ServeSite(w, r, v)
 		return
 	}
-	a := &answer{line: s.line, visit: v}
-	a.paced = paced{w, r.Context(), slice, a.turn}
-	defer a.leave()
-	if err := a.enter(r); err != nil {
+	a := &shapedResponse{shaper: s.shaper, visit: v}
+	a.throttledWriter = throttledWriter{w, r.Context(), quantumBytes, a.waitForBandwidth}
+	defer a.releaseAll()
+	if err := a.acquireSlots(r); err != nil {
 		a.refuse(err)
 		return
 	}
 	s.next.ServeSite(a, r, v)
 }
 
-// answer is that of a site to somebody outside.
-type answer struct {
-	paced
-	line  *Line
-	visit site.Visit
+// shapedResponse is that of a site to somebody outside.
+type shapedResponse struct {
+	throttledWriter
+	shaper *Shaper
+	visit  site.Visit
 
-	held    []func() // gives places back
-	worked  func()
-	silence *time.Timer
-	begun   bool
-	refused error
-	film    time.Time // when the next bytes of a film are due; zero for all else
+	releases       []func() // gives places back
+	releaseCompute func()
+	longPollTimer  *time.Timer
+	wroteHeader    bool
+	refusedErr     error
+	nextVideoSend  time.Time // when the next bytes of a film are due; zero for all else
 }
 
-// enter waits for a place of the visitor's own, one of the line, and one of the processor.
-func (a *answer) enter(r *http.Request) error {
-	if a.visit.Who == "" && a.line.Month().Spent() {
-		return ErrSpent
+// acquireSlots waits for a place of the visitor's own, one of the line, and one of the processor.
+func (a *shapedResponse) acquireSlots(r *http.Request) error {
+	if a.visit.User == "" && a.shaper.MonthlyUsage().IsExhausted() {
+		return ErrMonthlyQuotaExceeded
 	}
-	own, leave, err := a.line.crowd.enter(source(r))
+	sourceSlots, release, err := a.shaper.requests.admit(clientAddr(r))
 	if err != nil {
 		return err
 	}
-	a.held = append(a.held, leave)
-	var leaves [3]func()
-	for i, p := range []Places{own, a.line.answers, a.line.works} {
-		if leaves[i], err = a.take(p, crowdedFor); err != nil {
+	a.releases = append(a.releases, release)
+	var releases [3]func()
+	for i, p := range []Semaphore{sourceSlots, a.shaper.responseSlots, a.shaper.computeSlots} {
+		if releases[i], err = a.acquire(p, responseSlotTimeout); err != nil {
 			return err
 		}
 	}
-	a.worked = leaves[2]
-	work := time.AfterFunc(computing, a.worked)
-	a.silence = time.AfterFunc(listening, func() { leaves[0](); leaves[1]() })
-	a.held = append(a.held, func() { work.Stop(); a.silence.Stop() })
+	a.releaseCompute = releases[2]
+	work := time.AfterFunc(maxComputeTime, a.releaseCompute)
+	a.longPollTimer = time.AfterFunc(longPollThreshold, func() { releases[0](); releases[1]() })
+	a.releases = append(a.releases, func() { work.Stop(); a.longPollTimer.Stop() })
 	return nil
 }
 
-func (a *answer) take(p Places, patience time.Duration) (func(), error) {
-	leave, err := p.take(a.request, patience)
+func (a *shapedResponse) acquire(p Semaphore, timeout time.Duration) (func(), error) {
+	release, err := p.acquire(a.ctx, timeout)
 	if err == nil {
-		a.held = append(a.held, leave)
+		a.releases = append(a.releases, release)
 	}
-	return leave, err
+	return release, err
 }
 
-func (a *answer) leave() {
-	for _, leave := range a.held {
+func (a *shapedResponse) releaseAll() {
+	for _, leave := range a.releases {
 		leave()
 	}
 }
 
 // WriteHeader sees what is about to be sent, and says that the box is busy if there is no place for it.
-func (a *answer) WriteHeader(status int) {
-	if a.begun {
+func (a *shapedResponse) WriteHeader(status int) {
+	if a.wroteHeader {
 		return
 	}
-	a.begun = true
-	a.worked()
-	a.silence.Stop()
-	a.line.month.count(headers)
+	a.wroteHeader = true
+	a.releaseCompute()
+	a.longPollTimer.Stop()
+	a.shaper.quota.add(headerOverheadBytes)
 	size, _ := strconv.ParseInt(a.Header().Get("Content-Length"), 10, 64) // what has none is text that was just made
 	switch {
-	case size <= large:
+	case size <= largeResponseBytes:
 	case strings.HasPrefix(a.Header().Get("Content-Type"), "video/"):
-		_, a.refused = a.take(a.line.films, inLineFor)
-		a.film = time.Now().Add(-filmStart)
+		_, a.refusedErr = a.acquire(a.shaper.videoSlots, slotWaitTimeout)
+		a.nextVideoSend = time.Now().Add(-videoHeadStart)
 	default:
-		_, a.refused = a.take(a.line.Files, inLineFor)
+		_, a.refusedErr = a.acquire(a.shaper.LargeFileSlots, slotWaitTimeout)
 	}
-	if a.refused != nil {
-		a.refuse(a.refused)
+	if a.refusedErr != nil {
+		a.refuse(a.refusedErr)
 		return
 	}
 	a.ResponseWriter.WriteHeader(status)
 }
 
 // Write sends at the pace of visitors.
-func (a *answer) Write(b []byte) (int, error) {
-	if a.WriteHeader(http.StatusOK); a.refused != nil {
-		return 0, a.refused
+func (a *shapedResponse) Write(b []byte) (int, error) {
+	if a.WriteHeader(http.StatusOK); a.refusedErr != nil {
+		return 0, a.refusedErr
 	}
-	return a.paced.Write(b)
+	return a.throttledWriter.Write(b)
 }
 
-func (a *answer) turn(ctx context.Context, n int) error {
-	if !a.film.IsZero() {
-		if err := pause(ctx, time.Until(a.film)); err != nil {
+func (a *shapedResponse) waitForBandwidth(ctx context.Context, n int) error {
+	if !a.nextVideoSend.IsZero() {
+		if err := sleepContext(ctx, time.Until(a.nextVideoSend)); err != nil {
 			return err
 		}
-		a.film = time.Now().Add(max(time.Until(a.film), -filmStart) + time.Duration(n)*time.Second/filmRate)
+		a.nextVideoSend = time.Now().Add(max(time.Until(a.nextVideoSend), -videoHeadStart) + time.Duration(n)*time.Second/videoRate)
 	}
-	return a.line.Take(ctx, n)
+	return a.shaper.WaitN(ctx, n)
 }
 
 // refuse ends the connection, too: the door may bring the next one to another house.
-func (a *answer) refuse(why error) {
+func (a *shapedResponse) refuse(reason error) {
 	h := a.Header()
 	for _, name := range []string{"Content-Range", "Content-Encoding", "Content-Disposition", "Accept-Ranges", "ETag", "Last-Modified"} {
 		h.Del(name)
 	}
 	key := "line.busy"
-	if errors.Is(why, ErrSpent) {
+	if errors.Is(reason, ErrMonthlyQuotaExceeded) {
 		key = "line.spent"
 		h.Set("Connection", "close")
 	}
 	h.Set("Cache-Control", "no-store")
 	h.Set("Retry-After", "60")
-	http.Error(a.ResponseWriter, a.visit.Words.Say(key), http.StatusServiceUnavailable)
+	http.Error(a.ResponseWriter, a.visit.Translator.Translate(key), http.StatusServiceUnavailable)
 }

@@ -10,51 +10,51 @@ import (
 	"golang.org/x/net/html"
 )
 
-// links leads the links of one page or style to files.
-type links struct {
-	base    string
-	from    thing
-	placeOf func(name string) string
+// linkRewriter leads the links of one page or style to files.
+type linkRewriter struct {
+	base        string
+	source      exportItem
+	resolveFile func(name string) string
 }
 
-// to returns a link from file to file. One that leaves the site, or leads to nothing, stays.
-func (l links) to(link string) string {
+// rewriteLink returns a link from file to file. One that leaves the site, or leads to nothing, stays.
+func (l linkRewriter) rewriteLink(link string) string {
 	u, err := url.Parse(strings.TrimSpace(link))
 	if err != nil || u.Scheme != "" || u.Host != "" || u.Path == "" {
 		return link
 	}
-	place := l.placeOf(l.nameOf(u))
-	if place == "" {
+	filePath := l.resolveFile(l.sitePath(u))
+	if filePath == "" {
 		return link
 	}
-	dir, up := path.Dir(l.from.place), ""
-	for ; dir != "." && !strings.HasPrefix(place, dir+"/"); dir = path.Dir(dir) {
+	dir, up := path.Dir(l.source.filePath), ""
+	for ; dir != "." && !strings.HasPrefix(filePath, dir+"/"); dir = path.Dir(dir) {
 		up += "../"
 	}
-	return (&url.URL{Path: up + strings.TrimPrefix(place, dir+"/"), RawQuery: u.RawQuery, Fragment: u.Fragment}).String()
+	return (&url.URL{Path: up + strings.TrimPrefix(filePath, dir+"/"), RawQuery: u.RawQuery, Fragment: u.Fragment}).String()
 }
 
-// nameOf returns the path from the top of the site that a link means.
-func (l links) nameOf(u *url.URL) string {
+// sitePath returns the path from the top of the site that a link means.
+func (l linkRewriter) sitePath(u *url.URL) string {
 	if name, ok := strings.CutPrefix(u.Path, l.base); ok {
 		u = &url.URL{Path: "/" + name}
 	}
-	return strings.TrimPrefix((&url.URL{Path: "/" + l.from.address}).ResolveReference(u).Path, "/")
+	return strings.TrimPrefix((&url.URL{Path: "/" + l.source.urlPath}).ResolveReference(u).Path, "/")
 }
 
-var styleLink = regexp.MustCompile(`(url\(\s*["']?|@import\s+["'])([^"')\s]+)`)
+var cssLinkPattern = regexp.MustCompile(`(url\(\s*["']?|@import\s+["'])([^"')\s]+)`)
 
-func (l links) inStyle(text string) string {
-	return styleLink.ReplaceAllStringFunc(text, func(all string) string {
-		part := styleLink.FindStringSubmatch(all)
-		return part[1] + l.to(part[2])
+func (l linkRewriter) rewriteCSS(text string) string {
+	return cssLinkPattern.ReplaceAllStringFunc(text, func(all string) string {
+		part := cssLinkPattern.FindStringSubmatch(all)
+		return part[1] + l.rewriteLink(part[2])
 	})
 }
 
-// inPage changes the tags that have links, and leaves every other byte.
-func (l links) inPage(text string) string {
+// rewriteHTML changes the tags that have links, and leaves every other byte.
+func (l linkRewriter) rewriteHTML(text string) string {
 	var out strings.Builder
-	if needsMark(text) {
+	if needsBOM(text) {
 		out.WriteString("\ufeff")
 	}
 	tokens, style := html.NewTokenizer(strings.NewReader(text)), false
@@ -66,12 +66,12 @@ func (l links) inPage(text string) string {
 			return out.String() + raw
 		case html.StartTagToken, html.SelfClosingTagToken:
 			tag := tokens.Token()
-			if style = tag.Data == "style"; l.inTag(&tag) {
+			if style = tag.Data == "style"; l.rewriteTag(&tag) {
 				raw = tag.String()
 			}
 		case html.TextToken:
 			if style {
-				raw = l.inStyle(raw)
+				raw = l.rewriteCSS(raw)
 			}
 		default:
 			style = false
@@ -80,39 +80,39 @@ func (l links) inPage(text string) string {
 	}
 }
 
-// needsMark reports whether a page is in UTF-8 and does not say so: a disk sends no header.
-func needsMark(text string) bool {
+// needsBOM reports whether a page is in UTF-8 and does not say so: a disk sends no header.
+func needsBOM(text string) bool {
 	head := strings.ToLower(text[:min(len(text), 1024)])
 	return utf8.ValidString(text) && utf8.RuneCountInString(text) < len(text) && !strings.HasPrefix(text, "\ufeff") && !strings.Contains(head, "charset")
 }
 
-// inTag reports whether it has changed a link.
-func (l *links) inTag(tag *html.Token) (changed bool) {
+// rewriteTag reports whether it has changed a link.
+func (l *linkRewriter) rewriteTag(tag *html.Token) (changed bool) {
 	for i, a := range tag.Attr {
 		to := a.Val
 		switch {
 		case tag.Data == "base" && a.Key == "href":
 			if u, err := url.Parse(a.Val); err == nil && u.Host == "" { // the links that follow are led from there
-				l.from.address, to = l.nameOf(u), ""
+				l.source.urlPath, to = l.sitePath(u), ""
 			}
 		case a.Key == "href", a.Key == "src", a.Key == "poster":
-			to = l.to(a.Val)
+			to = l.rewriteLink(a.Val)
 		case a.Key == "style":
-			to = l.inStyle(a.Val)
+			to = l.rewriteCSS(a.Val)
 		case a.Key == "srcset" && !strings.Contains(a.Val, "data:"):
-			to = l.inSet(a.Val)
+			to = l.rewriteSrcset(a.Val)
 		}
 		changed, tag.Attr[i].Val = changed || to != a.Val, to
 	}
 	return changed
 }
 
-// inSet changes a list such as "a.jpg 1x, b.jpg 2x".
-func (l links) inSet(set string) string {
+// rewriteSrcset changes a list such as "a.jpg 1x, b.jpg 2x".
+func (l linkRewriter) rewriteSrcset(set string) string {
 	all := strings.Split(set, ",")
 	for i, one := range all {
 		if fields := strings.Fields(one); len(fields) > 0 {
-			all[i] = strings.Replace(one, fields[0], l.to(fields[0]), 1)
+			all[i] = strings.Replace(one, fields[0], l.rewriteLink(fields[0]), 1)
 		}
 	}
 	return strings.Join(all, ",")

@@ -15,25 +15,25 @@ import (
 	"redhen/appliance/files/space"
 )
 
-const filesFolder = site.Data + "/files/"
+const appFilesDir = site.DataDir + "/files/"
 
-var fileID = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,127}$`)
+var fileIDPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,127}$`)
 
-// file answers /_file/ID with what an app has in data/files; with ?w=800, a picture that is about so wide.
+// serveFile answers /_file/ID with what an app has in data/files; with ?w=800, a picture that is about so wide.
 // Whatever is no picture is a download: it must not run as a page of the site.
-func (s *Server) file(w http.ResponseWriter, r *http.Request, v site.Visit) {
-	if no := s.onlyApps(r.Context(), v); no != nil {
-		no.send(w, r)
+func (s *Server) serveFile(w http.ResponseWriter, r *http.Request, v site.Visit) {
+	if apiErr := s.requireApp(r.Context(), v); apiErr != nil {
+		apiErr.send(w, r)
 		return
 	}
 	err := space.ErrNotFound
-	if id := strings.TrimPrefix(v.Path, "/_file/"); fileID.MatchString(id) {
-		err = s.sendFile(w, r, s.cfg.Sites.Shown(v.Site), filesFolder+id)
+	if id := strings.TrimPrefix(v.Path, "/_file/"); fileIDPattern.MatchString(id) {
+		err = s.sendFile(w, r, s.cfg.Sites.ReadOnlyView(v.Site), appFilesDir+id)
 	}
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrIsDirectory) {
 		s.next.ServeSite(w, r, v) // which has nothing under such a name, and says so
 	} else if err != nil {
-		troubled(v, err).send(w, r)
+		storageErrorResponse(v, err).send(w, r)
 	}
 }
 
@@ -43,28 +43,28 @@ func (s *Server) sendFile(w http.ResponseWriter, r *http.Request, files *space.F
 		return err
 	}
 	defer f.Close()
-	sight, err := f.Look()
+	sniffed, err := f.Sniff()
 	if err != nil {
 		return err
 	}
-	body, kind, tag := io.ReadSeeker(f), sight.Type(), f.Info().ETag()
+	body, contentType, etag := io.ReadSeeker(f), sniffed.MediaType(), f.Info().ETag()
 	if width, _ := strconv.Atoi(r.URL.Query().Get("w")); width > 0 {
-		small, err := s.cfg.Previews.Of(r.Context(), f, thumbnail.Size{Width: min(width, thumbnail.MaxSide)})
+		thumb, err := s.cfg.Thumbnails.Generate(r.Context(), f, thumbnail.Size{Width: min(width, thumbnail.MaxSidePixels)})
 		if err == nil {
-			body, kind, tag = bytes.NewReader(small), "image/jpeg", strings.TrimSuffix(tag, `"`)+"-"+strconv.Itoa(width)+`"`
-		} else if !errors.Is(err, thumbnail.ErrNone) {
+			body, contentType, etag = bytes.NewReader(thumb), "image/jpeg", strings.TrimSuffix(etag, `"`)+"-"+strconv.Itoa(width)+`"`
+		} else if !errors.Is(err, thumbnail.ErrNoThumbnail) {
 			return err
 		}
 	}
 	h := w.Header()
-	if !strings.HasPrefix(kind, "image/") || strings.Contains(kind, "svg") {
-		kind = "application/octet-stream"
+	if !strings.HasPrefix(contentType, "image/") || strings.Contains(contentType, "svg") {
+		contentType = "application/octet-stream"
 		h.Set("Content-Disposition", "attachment")
 	}
-	h.Set("Content-Type", kind)
+	h.Set("Content-Type", contentType)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cache-Control", "private, no-cache")
-	h.Set("ETag", tag)
+	h.Set("ETag", etag)
 	http.ServeContent(w, r, "", time.Time{}, body)
 	return nil
 }

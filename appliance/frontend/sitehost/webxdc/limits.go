@@ -13,181 +13,181 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Sizes in bytes. An update of up to maxRecord rides in the log; a larger one is stored as files are.
+// Sizes in bytes. An update of up to maxInlineUpdateBytes rides in the log; a larger one is stored as files are.
 const (
-	maxRecord         = manifest.InlineMax
-	maxUpdate         = 1 << 20
-	maxStrangerUpdate = 128_000 // what webxdc promises every app
+	maxInlineUpdateBytes    = manifest.MaxInlineSize
+	maxUpdateBytes          = 1 << 20
+	maxAnonymousUpdateBytes = 128_000 // what webxdc promises every app
 )
 
 // What a site takes. Strangers together get half of each, so that they cannot shut the circle out.
 const (
-	maxUpdates = 50_000
-	maxADay    = 20_000
-	maxBytes   = 256 << 20
+	maxUpdatesPerSite = 50_000
+	maxUpdatesPerDay  = 20_000
+	maxBytesPerSite   = 256 << 20
 )
 
 // How fast a box takes updates: of a site from its people, the same from its strangers, and from one address of strangers.
 const (
-	siteASecond     = 20
-	strangerAMinute = 10
+	maxSiteUpdatesPerSecond      = 20
+	maxAnonymousUpdatesPerMinute = 10
 )
 
-// How many requests wait at a box: of the circle, of all strangers, and of one visitor. Others ask again after crowdedPause seconds.
+// How many requests wait at a box: of the circle, of all strangers, and of one visitor. Others ask again after overloadPauseSeconds seconds.
 const (
-	maxWaiting, maxWaitingOfOne = 128, 16
-	crowdedPause                = 5
+	maxLongPolls, maxLongPollsPerVisitor = 128, 16
+	overloadPauseSeconds                 = 5
 )
 
-func maxSize(v site.Visit) int {
-	if v.Who == "" {
-		return maxStrangerUpdate
+func maxUpdateSizeFor(v site.Visit) int {
+	if v.User == "" {
+		return maxAnonymousUpdateBytes
 	}
-	return maxUpdate
+	return maxUpdateBytes
 }
 
-type amount struct{ updates, today, bytes int64 }
+type usageCounts struct{ updates, updatesToday, totalBytes int64 }
 
-func (a *amount) add(e *entry, now time.Time) {
+func (a *usageCounts) add(e *indexEntry, now time.Time) {
 	a.updates++
-	a.bytes += e.size
-	if now.Sub(time.UnixMilli(min(e.at, e.came))).Abs() < 24*time.Hour {
-		a.today++
+	a.totalBytes += e.size
+	if now.Sub(time.UnixMilli(min(e.timestamp, e.storedAt))).Abs() < 24*time.Hour {
+		a.updatesToday++
 	}
 }
 
-// tally is what a site has, as far as it matters to one update.
-type tally struct {
-	all, strangers amount
-	// there says that it has that update; at is the time which that has, or shall get.
-	there bool
-	at    int64
+// siteUsage is what a site has, as far as it matters to one update.
+type siteUsage struct {
+	total, anonymous usageCounts
+	// alreadyStored says that it has that update; at is the time which that has, or shall get.
+	alreadyStored bool
+	timestamp     int64
 }
 
-func count(o order, k key, now time.Time) tally {
-	t := tally{at: now.UnixMilli()}
+func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
+	t := siteUsage{timestamp: now.UnixMilli()}
 	for _, p := range o {
-		if p.key == k {
-			return tally{there: true, at: p.at}
+		if p.updateKey == k {
+			return siteUsage{alreadyStored: true, timestamp: p.timestamp}
 		}
-		t.at = max(t.at, p.at+1) // whatever the clocks say, it comes behind those that are known
-		t.all.add(p.entry, now)
-		if p.by.Stranger() {
-			t.strangers.add(p.entry, now)
+		t.timestamp = max(t.timestamp, p.timestamp+1) // whatever the clocks say, it comes behind those that are known
+		t.total.add(p.indexEntry, now)
+		if p.author.IsAnonymous() {
+			t.anonymous.add(p.indexEntry, now)
 		}
 	}
 	return t
 }
 
-func (t tally) refuse(v site.Visit, k key, size int) *refusal {
-	has := t.all
-	if k.by.Stranger() {
-		has = amount{max(has.updates, 2*t.strangers.updates), max(has.today, 2*t.strangers.today), max(has.bytes, 2*t.strangers.bytes)}
+func (t siteUsage) checkQuota(v site.Visit, k updateKey, size int) *errorResponse {
+	used := t.total
+	if k.author.IsAnonymous() {
+		used = usageCounts{max(used.updates, 2*t.anonymous.updates), max(used.updatesToday, 2*t.anonymous.updatesToday), max(used.totalBytes, 2*t.anonymous.totalBytes)}
 	}
 	switch {
-	case has.updates >= maxUpdates || has.bytes+int64(size) > maxBytes:
-		return &refusal{status: http.StatusInsufficientStorage, Why: v.Words.Say("shared.full")}
-	case has.today >= maxADay:
-		return &refusal{status: http.StatusTooManyRequests, Why: v.Words.Say("shared.today"), Again: 600}
+	case used.updates >= maxUpdatesPerSite || used.totalBytes+int64(size) > maxBytesPerSite:
+		return &errorResponse{status: http.StatusInsufficientStorage, Message: v.Translator.Translate("shared.full")}
+	case used.updatesToday >= maxUpdatesPerDay:
+		return &errorResponse{status: http.StatusTooManyRequests, Message: v.Translator.Translate("shared.today"), RetryAfterSeconds: 600}
 	}
 	return nil
 }
 
 // A party is whom a limit is for. What is zero does not matter.
-type party struct {
-	site     ident.ShardID
-	who      ident.AccountID
-	from     netip.Prefix
-	stranger bool
+type limitKey struct {
+	site      ident.ShardID
+	accountID ident.AccountID
+	network   netip.Prefix
+	anonymous bool
 }
 
-// visitorOf is a person; or for strangers an IPv4 address, or the /64 that one house has of IPv6.
-func visitorOf(r *http.Request, v site.Visit) party {
-	if v.Who != "" {
-		return party{who: v.Who}
+// visitorLimitKey is a person; or for strangers an IPv4 address, or the /64 that one house has of IPv6.
+func visitorLimitKey(r *http.Request, v site.Visit) limitKey {
+	if v.User != "" {
+		return limitKey{accountID: v.User}
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // zero is an address like any other
 	addr := from.Addr().Unmap().WithZone("")
 	network, _ := addr.Prefix(min(addr.BitLen(), 64))
-	return party{from: network, stranger: true}
+	return limitKey{network: network, anonymous: true}
 }
 
-// paces knows until when each party has used up what it may send.
-type paces struct {
-	mu    sync.Mutex
-	until map[party]time.Time
-	swept time.Time
+// rateLimiter knows until when each party has used up what it may send.
+type rateLimiter struct {
+	mu             sync.Mutex
+	exhaustedUntil map[limitKey]time.Time
+	lastSweep      time.Time
 }
 
-func newPaces() *paces { return &paces{until: map[party]time.Time{}} }
+func newRateLimiter() *rateLimiter { return &rateLimiter{exhaustedUntil: map[limitKey]time.Time{}} }
 
 // admit counts an update, or says when to come again.
-func (p *paces) admit(r *http.Request, v site.Visit, now time.Time) *refusal {
+func (p *rateLimiter) admit(r *http.Request, v site.Visit, now time.Time) *errorResponse {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now.Sub(p.swept).Abs() > time.Minute {
-		maps.DeleteFunc(p.until, func(_ party, until time.Time) bool { return until.Before(now) || until.Sub(now) > time.Minute })
-		p.swept = now
+	if now.Sub(p.lastSweep).Abs() > time.Minute {
+		maps.DeleteFunc(p.exhaustedUntil, func(_ limitKey, until time.Time) bool { return until.Before(now) || until.Sub(now) > time.Minute })
+		p.lastSweep = now
 	}
-	all, one := party{site: v.Site.ID, stranger: v.Who == ""}, visitorOf(r, v)
-	allUntil, wait := p.next(all, now, siteASecond, time.Second)
-	if one.stranger {
-		oneUntil, oneWait := p.next(one, now, strangerAMinute, time.Minute)
+	all, one := limitKey{site: v.Site.ID, anonymous: v.User == ""}, visitorLimitKey(r, v)
+	allUntil, wait := p.nextAllowance(all, now, maxSiteUpdatesPerSecond, time.Second)
+	if one.anonymous {
+		oneUntil, oneWait := p.nextAllowance(one, now, maxAnonymousUpdatesPerMinute, time.Minute)
 		if wait = max(wait, oneWait); wait <= 0 {
-			p.until[one] = oneUntil
+			p.exhaustedUntil[one] = oneUntil
 		}
 	}
 	if wait > 0 {
-		return &refusal{status: http.StatusTooManyRequests, Why: v.Words.Say("shared.fast"), Again: int(math.Ceil(wait.Seconds()))}
+		return &errorResponse{status: http.StatusTooManyRequests, Message: v.Translator.Translate("shared.fast"), RetryAfterSeconds: int(math.Ceil(wait.Seconds()))}
 	}
-	p.until[all] = allUntil
+	p.exhaustedUntil[all] = allUntil
 	return nil
 }
 
-// next returns until when a party that may send n in a span has used it up with one more, and how long that one must wait.
-func (p *paces) next(who party, now time.Time, n, span time.Duration) (until time.Time, wait time.Duration) {
-	until = now.Add(max(p.until[who].Sub(now), 0) + span/n)
-	return until, until.Sub(now) - span
+// nextAllowance returns until when a party that may send n in a span has used it up with one more, and how long that one must wait.
+func (p *rateLimiter) nextAllowance(k limitKey, now time.Time, n, window time.Duration) (until time.Time, wait time.Duration) {
+	until = now.Add(max(p.exhaustedUntil[k].Sub(now), 0) + window/n)
+	return until, until.Sub(now) - window
 }
 
-// waiting counts the requests that wait for news.
-type waiting struct {
-	mu      sync.Mutex
-	parties map[party]int
-	endings map[*http.Server]chan struct{}
+// longPollLimiter counts the requests that wait for news.
+type longPollLimiter struct {
+	mu            sync.Mutex
+	activePolls   map[limitKey]int
+	shutdownChans map[*http.Server]chan struct{}
 }
 
-func newWaiting() *waiting {
-	return &waiting{parties: map[party]int{}, endings: map[*http.Server]chan struct{}{}}
+func newLongPollLimiter() *longPollLimiter {
+	return &longPollLimiter{activePolls: map[limitKey]int{}, shutdownChans: map[*http.Server]chan struct{}{}}
 }
 
-// enter counts one in until leave is called, which is nil when there are too many. Ending is closed when its door shuts.
-func (w *waiting) enter(r *http.Request, v site.Visit) (ending <-chan struct{}, leave func()) {
+// acquire counts one in until leave is called, which is nil when there are too many. Ending is closed when its door shuts.
+func (w *longPollLimiter) acquire(r *http.Request, v site.Visit) (shutdown <-chan struct{}, release func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	all, one := party{stranger: v.Who == ""}, visitorOf(r, v)
+	all, one := limitKey{anonymous: v.User == ""}, visitorLimitKey(r, v)
 	one.site = v.Site.ID
-	if w.parties[all] >= maxWaiting || w.parties[one] >= maxWaitingOfOne {
+	if w.activePolls[all] >= maxLongPolls || w.activePolls[one] >= maxLongPollsPerVisitor {
 		return nil, nil
 	}
-	w.parties[all]++
-	w.parties[one]++
-	return w.endingOf(r), func() {
+	w.activePolls[all]++
+	w.activePolls[one]++
+	return w.shutdownChan(r), func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.parties[all]--
-		if w.parties[one]--; w.parties[one] == 0 {
-			delete(w.parties, one)
+		w.activePolls[all]--
+		if w.activePolls[one]--; w.activePolls[one] == 0 {
+			delete(w.activePolls, one)
 		}
 	}
 }
 
-func (w *waiting) endingOf(r *http.Request) <-chan struct{} {
-	door, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
-	if door != nil && w.endings[door] == nil {
-		ending := make(chan struct{})
-		w.endings[door] = ending
-		door.RegisterOnShutdown(sync.OnceFunc(func() { close(ending) }))
+func (w *longPollLimiter) shutdownChan(r *http.Request) <-chan struct{} {
+	srv, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
+	if srv != nil && w.shutdownChans[srv] == nil {
+		shutdown := make(chan struct{})
+		w.shutdownChans[srv] = shutdown
+		srv.RegisterOnShutdown(sync.OnceFunc(func() { close(shutdown) }))
 	}
-	return w.endings[door]
+	return w.shutdownChans[srv]
 }

@@ -18,14 +18,14 @@ import (
 // What is stored. An update is folder/X/ADDRESS-ID.json, where X is the first letter of its ID: the digests of
 // 32 small folders tell where something is new, and no box lists all names again.
 const (
-	folder = site.Data + "/updates"
-	// begunFile changes its time whenever makers take updates away.
-	begunFile = site.Data + "/begun.json"
-	ending    = ".json"
+	updatesDir = site.DataDir + "/updates"
+	// resetMarkerFile changes its time whenever makers take updates away.
+	resetMarkerFile = site.DataDir + "/begun.json"
+	updateFileExt   = ".json"
 )
 
-// record is what stands in the file of an update.
-type record struct {
+// updateRecord is what stands in the file of an update.
+type updateRecord struct {
 	// Name is what its writer was called; makers see it, apps do not.
 	Name string `json:"name"`
 	// Update is what the app gave to sendUpdate.
@@ -37,29 +37,29 @@ type Address string
 
 // The first letter of an Address.
 const (
-	ofCircle   = "c"
-	ofStranger = "s"
+	userAddressPrefix      = "c"
+	anonymousAddressPrefix = "s"
 )
 
-func personAt(s site.Site, who ident.AccountID) Address {
-	return Address(ofCircle + hash("person", s.ID.String(), string(who)))
+func userAddress(s site.Site, who ident.AccountID) Address {
+	return Address(userAddressPrefix + shortHash("person", s.ID.String(), string(who)))
 }
 
-// strangerAt is whoever knows a secret, which their browser keeps.
-func strangerAt(s site.Site, secret string) Address {
-	return Address(ofStranger + hash("stranger", s.ID.String(), secret))
+// anonymousAddress is whoever knows a secret, which their browser keeps.
+func anonymousAddress(s site.Site, secret string) Address {
+	return Address(anonymousAddressPrefix + shortHash("stranger", s.ID.String(), secret))
 }
 
-// Stranger reports whether it is somebody who has not shown that they are of the circle.
-func (a Address) Stranger() bool { return strings.HasPrefix(string(a), ofStranger) }
+// IsAnonymous reports whether it is somebody who has not shown that they are of the circle.
+func (a Address) IsAnonymous() bool { return strings.HasPrefix(string(a), anonymousAddressPrefix) }
 
 const (
-	hashLetters = "abcdefghijklmnopqrstuvwxyz234567"
-	hashLength  = 16
+	hashAlphabet = "abcdefghijklmnopqrstuvwxyz234567"
+	hashLength   = 16
 )
 
-// hash returns hashLength letters that stand for its parts.
-func hash(parts ...string) string {
+// shortHash returns hashLength letters that stand for its parts.
+func shortHash(parts ...string) string {
 	h := sha256.New()
 	for _, p := range parts {
 		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(p))))
@@ -69,42 +69,44 @@ func hash(parts ...string) string {
 }
 
 // A key names an update. Its id follows from what was sent, so the same update has the same key at every house.
-type key struct {
-	by Address
-	id string
+type updateKey struct {
+	author Address
+	id     string
 }
 
-func (k key) folder() string { return folder + "/" + k.id[:1] }
+func (k updateKey) bucketDir() string { return updatesDir + "/" + k.id[:1] }
 
-func (k key) path() string { return k.folder() + "/" + string(k.by) + "-" + k.id + ending }
+func (k updateKey) path() string {
+	return k.bucketDir() + "/" + string(k.author) + "-" + k.id + updateFileExt
+}
 
-// keyOf is false for whatever else makers may have put there.
-func keyOf(file space.Info) (key, bool) {
-	by, id, _ := strings.Cut(strings.TrimSuffix(file.Name, ending), "-")
-	k := key{Address(by), id}
-	ok := !file.Dir && len(by) == 1+hashLength && len(id) == hashLength && strings.Trim(by+id, hashLetters) == ""
+// parseUpdateKey is false for whatever else makers may have put there.
+func parseUpdateKey(file space.Info) (updateKey, bool) {
+	author, id, _ := strings.Cut(strings.TrimSuffix(file.Name, updateFileExt), "-")
+	k := updateKey{Address(author), id}
+	ok := !file.IsDir && len(author) == 1+hashLength && len(id) == hashLength && strings.Trim(author+id, hashAlphabet) == ""
 	return k, ok && k.path() == file.Path
 }
 
-// read returns a record; one without an Update when the file has something else.
-func read(ctx context.Context, files *space.FS, k key) (rec record, err error) {
+// readRecord returns a record; one without an Update when the file has something else.
+func readRecord(ctx context.Context, files *space.FS, k updateKey) (rec updateRecord, err error) {
 	f, err := files.Open(ctx, k.path())
 	if err != nil {
 		return rec, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, 2*maxUpdate))
+	b, err := io.ReadAll(io.LimitReader(f, 2*maxUpdateBytes))
 	if err != nil {
 		return rec, err
 	}
-	if json.Unmarshal(b, &rec) != nil || !isUpdate(rec.Update) {
-		return record{}, nil
+	if json.Unmarshal(b, &rec) != nil || !isValidUpdate(rec.Update) {
+		return updateRecord{}, nil
 	}
 	return rec, nil
 }
 
-// isUpdate reports whether JSON is an object with a payload.
-func isUpdate(raw json.RawMessage) bool {
+// isValidUpdate reports whether JSON is an object with a payload.
+func isValidUpdate(raw json.RawMessage) bool {
 	var fields map[string]json.RawMessage
 	return utf8.Valid(raw) && json.Unmarshal(raw, &fields) == nil && fields["payload"] != nil
 }

@@ -13,28 +13,32 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-type nobody struct{}
+type noSessionBackend struct{}
 
-func (nobody) AddPasskey(context.Context, circlestate.AddPasskey) error     { return nil }
-func (nobody) RemovePasskey(context.Context, ident.AccountID, []byte) error { return nil }
-func (nobody) Account(string) (circlestate.Account, error)                  { return circlestate.Account{}, nil }
-func (nobody) Verify(string) (account.Session, error)                       { return account.Session{}, account.ErrSession }
+func (noSessionBackend) AddPasskey(context.Context, circlestate.AddPasskey) error     { return nil }
+func (noSessionBackend) RemovePasskey(context.Context, ident.AccountID, []byte) error { return nil }
+func (noSessionBackend) Account(string) (circlestate.Account, error) {
+	return circlestate.Account{}, nil
+}
+func (noSessionBackend) VerifySession(string) (account.Session, error) {
+	return account.Session{}, account.ErrInvalidSession
+}
 
-func (nobody) Bind(string, string) (string, account.Session, error) {
-	return "", account.Session{}, account.ErrSession
+func (noSessionBackend) BindSessionToHost(string, string) (string, account.Session, error) {
+	return "", account.Session{}, account.ErrInvalidSession
 }
 
 // Only at the public name, encrypted, and from its own pages.
-func TestWhoMayCome(t *testing.T) {
-	h, err := New(Config{Circle: nobody{}, Sessions: nobody{}, Logger: slog.New(slog.DiscardHandler), Party: func() (account.Party, bool) {
-		return account.Party{Name: "hens.test", Circle: "Hens", Origins: []string{"https://hens.test", "https://oak.hens.test"}}, true
+func TestHandler_RequiresPublicOriginAndTLS(t *testing.T) {
+	h, err := New(Config{Circle: noSessionBackend{}, Sessions: noSessionBackend{}, Logger: slog.New(slog.DiscardHandler), RelyingParty: func() (account.RelyingParty, bool) {
+		return account.RelyingParty{Domain: "hens.test", DisplayName: "Hens", Origins: []string{"https://hens.test", "https://oak.hens.test"}}, true
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, tc := range map[string]struct {
 		method, url, origin string
-		clear               bool
+		plainHTTP           bool
 		want                int
 	}{
 		"the page":         {"GET", "https://hens.test/passkey", "", false, 200},
@@ -48,7 +52,7 @@ func TestWhoMayCome(t *testing.T) {
 		"nobody removes":   {"POST", "https://hens.test/passkey/remove", "https://hens.test", false, 403},
 	} {
 		r := httptest.NewRequest(tc.method, tc.url, strings.NewReader(""))
-		if !tc.clear {
+		if !tc.plainHTTP {
 			r.TLS = &tls.ConnectionState{}
 		}
 		if tc.origin != "" {
@@ -62,15 +66,15 @@ func TestWhoMayCome(t *testing.T) {
 		if body := w.Body.String(); strings.Contains(body, "passkey.") && !strings.Contains(body, "/passkey") || w.Code == 200 && !strings.Contains(body, ">Log in with a passkey<") {
 			t.Errorf("%s: %s", name, body)
 		}
-		if w.Header().Get("Content-Security-Policy") != policy {
+		if w.Header().Get("Content-Security-Policy") != contentSecurityPolicy {
 			t.Errorf("%s: no policy", name)
 		}
 	}
 }
 
-func TestNobodyIsLedAway(t *testing.T) {
+func TestSafeRedirectPath_RejectsExternalTargets(t *testing.T) {
 	for to, want := range map[string]string{"/files?x=1": "/files?x=1", "": "/", "//foxes.test": "/", "https://foxes.test": "/", "/\\foxes": "/", "files": "/"} {
-		if got := localPath(to); got != want {
+		if got := safeRedirectPath(to); got != want {
 			t.Errorf("%q leads to %q, want %q", to, got, want)
 		}
 	}

@@ -13,47 +13,47 @@ import (
 )
 
 const (
-	mostFiles  = 5
-	oneReading = 1000 // files that space.FS.Find gives for one reading of all names
+	maxRecentFiles = 5
+	filesPerScan   = 1000 // files that space.FS.Find gives for one reading of all names
 )
 
 // Files is what was changed last in a space.
 type Files struct {
 	// Newest are five at most: no photos or films, no appointments or contacts, nothing hidden.
 	Newest []space.Info
-	// Top is the top folder, with its properties.
-	Top space.Info
+	// RootFolder is the top folder, with its properties.
+	RootFolder space.Info
 }
 
-// NewFiles returns a Reader of them; now has a monotonic reading.
-func NewFiles(now func() time.Time) *Reader[Files] {
-	return New[Files](now, time.Minute, 20)
+// NewFilesCache returns a Reader of them; now has a monotonic reading.
+func NewFilesCache(now func() time.Time) *Cache[Files] {
+	return NewCache[Files](now, time.Minute, 20)
 }
 
-// LookAtFiles reads all names twice at most: behind a thousand photos it asks only for known endings.
-func LookAtFiles(ctx context.Context, fs *space.FS) (f Files, err error) {
-	if f.Top, err = fs.Stat(ctx, "/"); err != nil {
+// LoadFiles reads all names twice at most: behind a thousand photos it asks only for known endings.
+func LoadFiles(ctx context.Context, fs *space.FS) (f Files, err error) {
+	if f.RootFolder, err = fs.Stat(ctx, "/"); err != nil {
 		return f, err
 	}
-	f.Newest, err = newest(ctx, fs, catalog.Query{}, nil)
+	f.Newest, err = appendNewestFiles(ctx, fs, catalog.Query{}, nil)
 	return f, err
 }
 
-func newest(ctx context.Context, fs *space.FS, q catalog.Query, list []space.Info) ([]space.Info, error) {
+func appendNewestFiles(ctx context.Context, fs *space.FS, q catalog.Query, list []space.Info) ([]space.Info, error) {
 	seen := 0
 	for info, err := range fs.Find(ctx, "/", q) {
 		if err != nil {
 			return nil, err
 		}
-		if told(info) && !slices.ContainsFunc(list, func(i space.Info) bool { return i.Node == info.Node }) {
+		if isListable(info) && !slices.ContainsFunc(list, func(i space.Info) bool { return i.NodeID == info.NodeID }) {
 			list = append(list, info)
 		}
-		if seen++; len(list) == mostFiles || seen == oneReading {
+		if seen++; len(list) == maxRecentFiles || seen == filesPerScan {
 			break
 		}
 	}
-	if len(list) < mostFiles && seen == oneReading && q.Endings == nil {
-		return newest(ctx, fs, catalog.Query{Endings: filetype.Endings(isDocument)}, list)
+	if len(list) < maxRecentFiles && seen == filesPerScan && q.Extensions == nil {
+		return appendNewestFiles(ctx, fs, catalog.Query{Extensions: filetype.Extensions(isDocument)}, list)
 	}
 	return list, nil
 }
@@ -62,12 +62,12 @@ func isDocument(media string) bool {
 	return !strings.HasPrefix(media, "image/") && !strings.HasPrefix(media, "video/") && media != "text/calendar" && media != "text/vcard"
 }
 
-func told(i space.Info) bool {
+func isListable(i space.Info) bool {
 	names := strings.Split(i.Path[1:], "/")
-	if len(names) > 1 && (names[0] == string(organizer.Calendar) || names[0] == string(organizer.Book)) {
+	if len(names) > 1 && (names[0] == string(organizer.KindCalendar) || names[0] == string(organizer.KindAddressBook)) {
 		return false
 	}
-	k, _ := filetype.OfName(i.Name)
-	return (isDocument(k.Media) || k.Media == "image/svg+xml") &&
-		!slices.ContainsFunc(names, func(name string) bool { return name[0] == '.' || filetype.Leftover(name) })
+	k, _ := filetype.FromName(i.Name)
+	return (isDocument(k.MediaType) || k.MediaType == "image/svg+xml") &&
+		!slices.ContainsFunc(names, func(name string) bool { return name[0] == '.' || filetype.IsSystemFile(name) })
 }

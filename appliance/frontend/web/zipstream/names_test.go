@@ -11,17 +11,17 @@ import (
 	"unicode/utf8"
 )
 
-func TestAGoodNameKeepsItsPlace(t *testing.T) {
-	var n Names
+func TestNameAllocator_ValidNameTakesPrecedence(t *testing.T) {
+	var n NameAllocator
 	names := [][2]string{
 		{"a:b.txt", "a_b (2).txt"}, {"a_b.txt", "a_b.txt"}, {"A?B.txt.", "A_B (3).txt"}, {`..\..\start.bat`, "______start.bat"},
 		{"COM¹.txt", "_COM¹.txt"}, {"conin$", "_conin$"}, {"ς", "ς"}, {"Σ", "Σ (2)"}, {"...", "_"},
 	}
 	for _, name := range names {
-		n.Keep(name[0])
+		n.Reserve(name[0])
 	}
 	for _, name := range names {
-		if got := n.Free(name[0]); got != name[1] {
+		if got := n.Allocate(name[0]); got != name[1] {
 			t.Errorf("%q: got %q, want %q", name[0], got, name[1])
 		}
 	}
@@ -32,26 +32,26 @@ func FuzzNames(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		var n Names
-		a, b := n.Free(name), n.Free(name)
+		var n NameAllocator
+		a, b := n.Allocate(name), n.Allocate(name)
 		for _, got := range []string{a, b} {
-			if a == b || got == "" || len(got) > maxName || !utf8.ValidString(got) || strings.ContainsAny(got, "\\/:\x00\n") ||
-				strings.TrimRight(got, ". ") != got || device.MatchString(got) {
+			if a == b || got == "" || len(got) > maxNameBytes || !utf8.ValidString(got) || strings.ContainsAny(got, "\\/:\x00\n") ||
+				strings.TrimRight(got, ". ") != got || deviceNamePattern.MatchString(got) {
 				t.Errorf("%q became %q", name, got)
 			}
 		}
 	})
 }
 
-func TestALargeZipOpensWithoutWhatWasDropped(t *testing.T) {
+func TestWriter_Zip64OmitsDiscardedFile(t *testing.T) {
 	var b bytes.Buffer
 	z := New(&b)
 	const n = 1 << 16
 	for i := range n {
-		z.Top().Folder(fmt.Sprint(i), time.Time{})
+		z.Root().CreateFolder(fmt.Sprint(i), time.Time{})
 	}
-	_, err := z.Top().File("part", time.Time{}, false)
-	if err := errors.Join(err, z.Drop(), z.Close()); err != nil {
+	_, err := z.Root().CreateFile("part", time.Time{}, false)
+	if err := errors.Join(err, z.DiscardFile(), z.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if r, err := zip.NewReader(bytes.NewReader(b.Bytes()), int64(b.Len())); err != nil || len(r.File) != n {

@@ -12,13 +12,13 @@ import (
 // canvas is a picture being painted. Its height is 1 and its width w; y grows downwards.
 type canvas struct {
 	palette
-	light Light
-	img   *image.RGBA
-	w     float64
-	scale float64 // pixels to the height
-	dice  *rand.Rand
-	brush vector.Rasterizer
-	mask  []byte
+	light         Light
+	img           *image.RGBA
+	aspectRatio   float64
+	pixelsPerUnit float64 // pixels to the height
+	rng           *rand.Rand
+	rasterizer    vector.Rasterizer
+	maskBuf       []byte
 }
 
 type point struct{ x, y float64 }
@@ -29,59 +29,59 @@ type shape []point
 func newCanvas(p Picture) *canvas {
 	return &canvas{
 		palette: p.Light.palette(), light: p.Light,
-		img: image.NewRGBA(image.Rect(0, 0, p.Width, p.Height)), mask: make([]byte, p.Width*p.Height),
-		w: float64(p.Width) / float64(p.Height), scale: float64(p.Height),
-		dice: rand.New(rand.NewPCG(p.Seed, uint64(p.Scene))),
+		img: image.NewRGBA(image.Rect(0, 0, p.Width, p.Height)), maskBuf: make([]byte, p.Width*p.Height),
+		aspectRatio: float64(p.Width) / float64(p.Height), pixelsPerUnit: float64(p.Height),
+		rng: rand.New(rand.NewPCG(p.Seed, uint64(p.Scene))),
 	}
 }
 
-func (c *canvas) between(a, b float64) float64 { return a + (b-a)*c.dice.Float64() }
+func (c *canvas) randBetween(a, b float64) float64 { return a + (b-a)*c.rng.Float64() }
 
-// many is the number of things for the whole width, if a square has n.
-func (c *canvas) many(n float64) int { return int(n * c.w) }
+// countForWidth is the number of things for the whole width, if a square has n.
+func (c *canvas) countForWidth(n float64) int { return int(n * c.aspectRatio) }
 
-// lit is a thing's own colour in the light of the picture.
-func (c *canvas) lit(rgb uint32) colour {
-	return hex(rgb).to(c.middle, [...]float64{Dawn: .18, Day: 0, Gold: .14, Dusk: .36, Mist: .08, Night: .55}[c.light])
+// litColour is a thing's own colour in the light of the picture.
+func (c *canvas) litColour(rgb uint32) colour {
+	return hexColour(rgb).blend(c.midColour, [...]float64{LightDawn: .18, LightDay: 0, LightGoldenHour: .14, LightDusk: .36, LightMist: .08, LightNight: .55}[c.light])
 }
 
-// pixels returns the pixels of the picture that lie between two corners.
-func (c *canvas) pixels(a, b point) image.Rectangle {
-	return image.Rect(int(a.x*c.scale)-1, int(a.y*c.scale)-1, int(b.x*c.scale)+2, int(b.y*c.scale)+2).Intersect(c.img.Rect)
+// pixelBounds returns the pixels of the picture that lie between two corners.
+func (c *canvas) pixelBounds(a, b point) image.Rectangle {
+	return image.Rect(int(a.x*c.pixelsPerUnit)-1, int(a.y*c.pixelsPerUnit)-1, int(b.x*c.pixelsPerUnit)+2, int(b.y*c.pixelsPerUnit)+2).Intersect(c.img.Rect)
 }
 
-// fill paints a shape, with smooth edges.
-func (c *canvas) fill(s shape, with ink) {
-	least, most := s[0], s[0]
+// fillShape paints a shape, with smooth edges.
+func (c *canvas) fillShape(s shape, style fillStyle) {
+	topLeft, bottomRight := s[0], s[0]
 	for _, p := range s {
-		least, most = point{min(least.x, p.x), min(least.y, p.y)}, point{max(most.x, p.x), max(most.y, p.y)}
+		topLeft, bottomRight = point{min(topLeft.x, p.x), min(topLeft.y, p.y)}, point{max(bottomRight.x, p.x), max(bottomRight.y, p.y)}
 	}
-	r := c.pixels(least, most)
+	r := c.pixelBounds(topLeft, bottomRight)
 	if r.Empty() {
 		return
 	}
-	at := func(p point) (x, y float32) {
-		return float32(p.x*c.scale - float64(r.Min.X)), float32(p.y*c.scale - float64(r.Min.Y))
+	toPixels := func(p point) (x, y float32) {
+		return float32(p.x*c.pixelsPerUnit - float64(r.Min.X)), float32(p.y*c.pixelsPerUnit - float64(r.Min.Y))
 	}
-	c.brush.Reset(r.Dx(), r.Dy())
-	c.brush.DrawOp = draw.Src
-	c.brush.MoveTo(at(s[0]))
+	c.rasterizer.Reset(r.Dx(), r.Dy())
+	c.rasterizer.DrawOp = draw.Src
+	c.rasterizer.MoveTo(toPixels(s[0]))
 	for _, p := range s[1:] {
-		c.brush.LineTo(at(p))
+		c.rasterizer.LineTo(toPixels(p))
 	}
-	c.brush.ClosePath()
-	mask := &image.Alpha{Pix: c.mask[:r.Dx()*r.Dy()], Stride: r.Dx(), Rect: c.brush.Bounds()}
-	c.brush.Draw(mask, mask.Rect, image.Opaque, image.Point{})
+	c.rasterizer.ClosePath()
+	mask := &image.Alpha{Pix: c.maskBuf[:r.Dx()*r.Dy()], Stride: r.Dx(), Rect: c.rasterizer.Bounds()}
+	c.rasterizer.Draw(mask, mask.Rect, image.Opaque, image.Point{})
 	for y := range r.Dy() {
-		col, cover := with(float64(r.Min.Y+y) / c.scale)
-		c.row(r.Min.X, r.Min.Y+y, mask.Pix[y*r.Dx():][:r.Dx()], col, cover)
+		col, opacity := style(float64(r.Min.Y+y) / c.pixelsPerUnit)
+		c.blendRow(r.Min.X, r.Min.Y+y, mask.Pix[y*r.Dx():][:r.Dx()], col, opacity)
 	}
 }
 
-// row lays a colour over the pixels from x, y on, over each as much as the mask says.
-func (c *canvas) row(x, y int, mask []byte, col colour, cover float64) {
+// blendRow lays a colour over the pixels from x, y on, over each as much as the mask says.
+func (c *canvas) blendRow(x, y int, mask []byte, col colour, opacity float64) {
 	pix := c.img.Pix[c.img.PixOffset(x, y):]
-	r, g, b, k := int(col[0]), int(col[1]), int(col[2]), int(cover*257)
+	r, g, b, k := int(col[0]), int(col[1]), int(col[2]), int(opacity*257)
 	for i, m := range mask {
 		if m == 0 {
 			continue
@@ -97,10 +97,10 @@ func (c *canvas) row(x, y int, mask []byte, col colour, cover float64) {
 	}
 }
 
-// glow lays a light around a point, which ends softly at the radius.
-func (c *canvas) glow(x, y, radius float64, col colour, cover float64) {
-	r := c.pixels(point{x - radius, y - radius}, point{x + radius, y + radius})
-	mask, step := c.mask[:r.Dx()], 1/(c.scale*radius)
+// drawGlow lays a light around a point, which ends softly at the radius.
+func (c *canvas) drawGlow(x, y, radius float64, col colour, opacity float64) {
+	r := c.pixelBounds(point{x - radius, y - radius}, point{x + radius, y + radius})
+	mask, step := c.maskBuf[:r.Dx()], 1/(c.pixelsPerUnit*radius)
 	for row := r.Min.Y; row < r.Max.Y; row++ {
 		dy := float64(row)*step - y/radius
 		for i := range mask {
@@ -110,25 +110,25 @@ func (c *canvas) glow(x, y, radius float64, col colour, cover float64) {
 				mask[i] = byte(255 * t * t * t)
 			}
 		}
-		c.row(r.Min.X, row, mask, col, cover)
+		c.blendRow(r.Min.X, row, mask, col, opacity)
 	}
 }
 
-// mirror turns all below a height into water that shows what is above it.
-func (c *canvas) mirror(shore float64) {
-	top, size := int(shore*c.scale), c.img.Rect.Max
+// drawReflection turns all below a height into water that shows what is above it.
+func (c *canvas) drawReflection(shore float64) {
+	top, size := int(shore*c.pixelsPerUnit), c.img.Rect.Max
 	for y := top; y < size.Y; y++ {
-		d := float64(y-top) / c.scale
-		shift := 4 * int(c.scale*d*.012*(1+math.Sin(60*math.Sqrt(d)*math.Pi)))
+		d := float64(y-top) / c.pixelsPerUnit
+		shift := 4 * int(c.pixelsPerUnit*d*.012*(1+math.Sin(60*math.Sqrt(d)*math.Pi)))
 		from, to := c.img.Pix[c.img.PixOffset(0, max(0, 2*top-y-1)):][:4*size.X], c.img.Pix[c.img.PixOffset(0, y):][:4*size.X]
 		copy(to, from)
 		copy(to, from[shift:])
 	}
 }
 
-// grain gives the picture the tooth of printed paper, which also hides the steps of gradients.
-func (c *canvas) grain() {
-	noise := c.dice.Uint32() | 1
+// addGrain gives the picture the tooth of printed paper, which also hides the steps of gradients.
+func (c *canvas) addGrain() {
+	noise := c.rng.Uint32() | 1
 	var clamp [256 + 8]byte
 	for i := range clamp {
 		clamp[i] = byte(max(0, min(255, i-4)))

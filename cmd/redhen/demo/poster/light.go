@@ -5,63 +5,65 @@ type Light int
 
 // The lights.
 const (
-	Dawn Light = iota
-	Day
-	Gold
-	Dusk
-	Mist
-	Night
+	LightDawn Light = iota
+	LightDay
+	LightGoldenHour
+	LightDusk
+	LightMist
+	LightNight
 )
 
 // colour is red, green and blue, each from 0 to 255.
 type colour [3]float64
 
-func hex(rgb uint32) colour {
+func hexColour(rgb uint32) colour {
 	return colour{float64(rgb >> 16), float64(rgb >> 8 & 255), float64(rgb & 255)}
 }
 
-// to returns the colour that lies the share t of the way to b.
-func (a colour) to(b colour, t float64) colour {
+// blend returns the colour that lies the share t of the way to b.
+func (a colour) blend(b colour, t float64) colour {
 	t = max(0, min(1, t))
 	return colour{a[0] + (b[0]-a[0])*t, a[1] + (b[1]-a[1])*t, a[2] + (b[2]-a[2])*t}
 }
 
 // palette is the colours of a light: the sky from above, the land from afar.
-type palette struct{ zenith, sky, horizon, sun, far, middle, near colour }
+type palette struct{ zenithColour, skyColour, horizonColour, sunColour, farColour, midColour, nearColour colour }
 
 func (l Light) palette() palette {
 	p := [...][7]uint32{
-		Dawn:  {0x7f9fc4, 0xf0b9b0, 0xffe6c0, 0xfffaea, 0xd2a5b4, 0x74719f, 0x232b4d},
-		Day:   {0x3d8fc6, 0x93cde0, 0xf6f1d8, 0xfffdf0, 0x9cc4cc, 0x3f8c8a, 0x123f42},
-		Gold:  {0xe08a4e, 0xf6bd68, 0xffecb3, 0xfffbe6, 0xeaa565, 0xb5552f, 0x401d1e},
-		Dusk:  {0x2b2f66, 0xb85782, 0xffb46e, 0xffefc4, 0xc0668a, 0x5d3571, 0x191636},
-		Mist:  {0x8db7b3, 0xcfdfcc, 0xfaf2d7, 0xfffdf2, 0xb0cbbb, 0x4f8878, 0x0f302f},
-		Night: {0x0a1230, 0x1c3563, 0x52799f, 0xfbf1d2, 0x3b5c88, 0x1d3359, 0x080e22},
+		LightDawn:       {0x7f9fc4, 0xf0b9b0, 0xffe6c0, 0xfffaea, 0xd2a5b4, 0x74719f, 0x232b4d},
+		LightDay:        {0x3d8fc6, 0x93cde0, 0xf6f1d8, 0xfffdf0, 0x9cc4cc, 0x3f8c8a, 0x123f42},
+		LightGoldenHour: {0xe08a4e, 0xf6bd68, 0xffecb3, 0xfffbe6, 0xeaa565, 0xb5552f, 0x401d1e},
+		LightDusk:       {0x2b2f66, 0xb85782, 0xffb46e, 0xffefc4, 0xc0668a, 0x5d3571, 0x191636},
+		LightMist:       {0x8db7b3, 0xcfdfcc, 0xfaf2d7, 0xfffdf2, 0xb0cbbb, 0x4f8878, 0x0f302f},
+		LightNight:      {0x0a1230, 0x1c3563, 0x52799f, 0xfbf1d2, 0x3b5c88, 0x1d3359, 0x080e22},
 	}[l]
-	return palette{hex(p[0]), hex(p[1]), hex(p[2]), hex(p[3]), hex(p[4]), hex(p[5]), hex(p[6])}
+	return palette{hexColour(p[0]), hexColour(p[1]), hexColour(p[2]), hexColour(p[3]), hexColour(p[4]), hexColour(p[5]), hexColour(p[6])}
 }
 
-// land is the colour of the land at a depth from 0, far, to 1, near.
-func (p palette) land(depth float64) colour {
+// landColour is the colour of the land at a depth from 0, far, to 1, near.
+func (p palette) landColour(depth float64) colour {
 	if depth < .5 {
-		return p.far.to(p.middle, depth*2)
+		return p.farColour.blend(p.midColour, depth*2)
 	}
-	return p.middle.to(p.near, depth*2-1)
+	return p.midColour.blend(p.nearColour, depth*2-1)
 }
 
-// ink gives the colour at a height, and how much it covers, from 0 to 1.
-type ink func(y float64) (colour, float64)
+// fillStyle gives the colour at a height, and how much it covers, from 0 to 1.
+type fillStyle func(y float64) (colour, float64)
 
-func flat(c colour) ink { return thin(c, 1) }
+func solidFill(c colour) fillStyle { return translucentFill(c, 1) }
 
-func thin(c colour, cover float64) ink { return func(float64) (colour, float64) { return c, cover } }
-
-// fade goes from the colour a at the height top to b at bottom.
-func fade(a, b colour, top, bottom float64) ink {
-	return func(y float64) (colour, float64) { return a.to(b, (y-top)/(bottom-top)), 1 }
+func translucentFill(c colour, opacity float64) fillStyle {
+	return func(float64) (colour, float64) { return c, opacity }
 }
 
-// veil covers as much as it says at the height from, and nothing at the height to.
-func veil(c colour, cover, from, to float64) ink {
-	return func(y float64) (colour, float64) { return c, cover * max(0, min(1, (to-y)/(to-from))) }
+// gradientFill goes from the colour a at the height top to b at bottom.
+func gradientFill(a, b colour, top, bottom float64) fillStyle {
+	return func(y float64) (colour, float64) { return a.blend(b, (y-top)/(bottom-top)), 1 }
+}
+
+// fadeOutFill covers as much as it says at the height from, and nothing at the height to.
+func fadeOutFill(c colour, opacity, from, to float64) fillStyle {
+	return func(y float64) (colour, float64) { return c, opacity * max(0, min(1, (to-y)/(to-from))) }
 }

@@ -16,19 +16,19 @@ type Scene int
 
 // The scenes.
 const (
-	Hills Scene = iota
-	Sea
-	Lighthouse
-	Snow
-	Lake
-	Forest
-	Birches
-	Fields
-	Poppies
-	Balloons
-	Dunes
-	City
-	Hen
+	SceneHills Scene = iota
+	SceneSea
+	SceneLighthouse
+	SceneSnow
+	SceneLake
+	SceneForest
+	SceneBirches
+	SceneFields
+	ScenePoppies
+	SceneBalloons
+	SceneDunes
+	SceneCity
+	SceneHen
 )
 
 // Picture says what to paint. Equal ones give equal bytes on one kind of machine.
@@ -37,17 +37,17 @@ type Picture struct {
 	Light         Light
 	Seed          uint64
 	Width, Height int       // in pixels, at least 1
-	Taken         time.Time // the clock on the wall; zero = the picture has no date
+	TakenAt       time.Time // the clock on the wall; zero = the picture has no date
 }
 
 // Paint paints the picture.
 func (p Picture) Paint() *image.RGBA {
 	c := newCanvas(p)
 	[...]func(){
-		Hills: c.hills, Sea: c.sailing, Lighthouse: c.cape, Snow: c.snow, Lake: c.lake, Forest: c.forest, Birches: c.birches,
-		Fields: c.fields, Poppies: c.poppies, Balloons: c.balloons, Dunes: c.dunes, City: c.city, Hen: c.yard,
+		SceneHills: c.drawHillsScene, SceneSea: c.drawSeaScene, SceneLighthouse: c.drawLighthouseScene, SceneSnow: c.drawSnowScene, SceneLake: c.drawLakeScene, SceneForest: c.drawForestScene, SceneBirches: c.drawBirchesScene,
+		SceneFields: c.drawFieldsScene, ScenePoppies: c.drawPoppiesScene, SceneBalloons: c.drawBalloonsScene, SceneDunes: c.drawDunesScene, SceneCity: c.drawCityScene, SceneHen: c.drawHenScene,
 	}[p.Scene]()
-	c.grain()
+	c.addGrain()
 	return c.img
 }
 
@@ -57,25 +57,25 @@ func (p Picture) JPEG() []byte {
 	if err := jpeg.Encode(&b, p.Paint(), &jpeg.Options{Quality: 86}); err != nil {
 		panic("poster: " + err.Error()) // a side of more than 65,535 pixels
 	}
-	if p.Taken.IsZero() {
+	if p.TakenAt.IsZero() {
 		return b.Bytes()
 	}
-	return slices.Insert(b.Bytes(), 2, exif(p.Taken)...)
+	return slices.Insert(b.Bytes(), 2, exifSegment(p.TakenAt)...)
 }
 
-// exif returns the segment APP1 with one date: a first directory that points to a
+// exifSegment returns the segment APP1 with one date: a first directory that points to a
 // second, which has DateTimeOriginal (CIPA DC-008, 4.6).
-func exif(taken time.Time) []byte {
-	const header, oneEntry = 8, 18
+func exifSegment(taken time.Time) []byte {
+	const headerSize, ifdSize = 8, 18
 	be := binary.BigEndian
-	directory := func(b []byte, tag, kind uint16, count, value uint32) []byte {
+	appendIFD := func(b []byte, tag, kind uint16, count, value uint32) []byte {
 		b = be.AppendUint16(be.AppendUint16(be.AppendUint16(b, 1), tag), kind)
 		return be.AppendUint32(be.AppendUint32(be.AppendUint32(b, count), value), 0)
 	}
 	date := taken.Format("2006:01:02 15:04:05") + "\x00"
 	b := []byte("Exif\x00\x00MM\x00\x2a\x00\x00\x00\x08")
-	b = directory(b, 0x8769, 4, 1, header+oneEntry)
-	b = directory(b, 0x9003, 2, uint32(len(date)), header+2*oneEntry)
+	b = appendIFD(b, 0x8769, 4, 1, headerSize+ifdSize)
+	b = appendIFD(b, 0x9003, 2, uint32(len(date)), headerSize+2*ifdSize)
 	b = append(b, date...)
 	return append(be.AppendUint16([]byte{0xff, 0xe1}, uint16(len(b)+2)), b...)
 }

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-func TestEverySceneIsPaintedInEveryShape(t *testing.T) {
+func TestJPEG_RendersEverySceneAtEverySize(t *testing.T) {
 	seen := map[string]bool{}
-	for scene := range Hen + 1 {
+	for scene := range SceneHen + 1 {
 		for i, size := range [][2]int{{1, 1}, {60, 40}, {30, 50}, {120, 30}} {
-			p := Picture{Scene: scene, Light: Light(int(scene)+i) % (Night + 1), Width: size[0], Height: size[1]}
+			p := Picture{Scene: scene, Light: Light(int(scene)+i) % (LightNight + 1), Width: size[0], Height: size[1]}
 			file := p.JPEG()
 			got, err := jpeg.DecodeConfig(bytes.NewReader(file))
 			if err != nil || got.Width != p.Width || got.Height != p.Height {
@@ -25,7 +25,7 @@ func TestEverySceneIsPaintedInEveryShape(t *testing.T) {
 	}
 }
 
-func TestTheSeedMakesThePicture(t *testing.T) {
+func TestJPEG_IsDeterminedBySeed(t *testing.T) {
 	p := Picture{Width: 48, Height: 32, Seed: 1}
 	first := p.JPEG()
 	if !bytes.Equal(p.JPEG(), first) {
@@ -36,17 +36,17 @@ func TestTheSeedMakesThePicture(t *testing.T) {
 	}
 }
 
-func TestTheAlbumHasThisDayOfOtherYearsAndNoFuture(t *testing.T) {
+func TestSampleAlbum_HasAnniversariesAndNoFutureDates(t *testing.T) {
 	for today := time.Date(2027, 12, 1, 0, 0, 0, 0, time.UTC); today.Year() < 2029; today = today.AddDate(0, 0, 1) {
 		names, years := map[string]bool{}, map[int]bool{}
-		for _, p := range Album(today) {
-			if p.Taken.After(today) || names[p.Name()] {
-				t.Fatalf("on %v: %s is yet to come, or there twice", today, p.Name())
+		for _, p := range SampleAlbum(today) {
+			if p.TakenAt.After(today) || names[p.FileName()] {
+				t.Fatalf("on %v: %s is yet to come, or there twice", today, p.FileName())
 			}
-			names[p.Name()] = true
-			ago := today.Year() - p.Taken.Year()
-			if ago > 0 && p.Taken.AddDate(ago, 0, 0).Sub(today).Abs() < 48*time.Hour {
-				years[ago] = true
+			names[p.FileName()] = true
+			yearsAgo := today.Year() - p.TakenAt.Year()
+			if yearsAgo > 0 && p.TakenAt.AddDate(yearsAgo, 0, 0).Sub(today).Abs() < 48*time.Hour {
+				years[yearsAgo] = true
 			}
 		}
 		if len(years) < 3 {
@@ -57,7 +57,7 @@ func TestTheAlbumHasThisDayOfOtherYearsAndNoFuture(t *testing.T) {
 
 func BenchmarkAlbum(b *testing.B) {
 	for b.Loop() {
-		for _, p := range Album(time.Now()) {
+		for _, p := range SampleAlbum(time.Now()) {
 			p.JPEG()
 		}
 	}

@@ -16,126 +16,128 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-const password = "mia likes good eggs"
+const testPassword = "mia likes good eggs"
 
-// box is redhen in a house.
-type box struct {
+// testBox is redhen in a house.
+type testBox struct {
 	*boxproc.Box
-	house
+	houseNamespace
 }
 
-// circle has a box in each house of a street.
-type circle struct {
-	street
-	boxes []*box
+// testCircle has a box in each house of a street.
+type testCircle struct {
+	testNetwork
+	boxes []*testBox
 }
 
 // newCircle has a box with each of these state directories, and returns when all is settled.
-func newCircle(t *testing.T, dirs ...string) circle {
-	c := circle{street: newStreet(t, len(dirs))}
+func newCircle(t *testing.T, dirs ...string) testCircle {
+	c := testCircle{testNetwork: newTestNetwork(t, len(dirs))}
 	for i, h := range c.houses {
-		b := &box{house: h, Box: &boxproc.Box{Config: boxproc.Config{
-			Program: *program, Dir: filepath.Join(dirs[i], "state"), Log: filepath.Join(t.TempDir(), "log"),
-			HTTP: h.home + ":8080", P2P: 4717, Namespace: h.name,
+		b := &testBox{houseNamespace: h, Box: &boxproc.Box{Config: boxproc.Config{
+			Program: *programFlag, StateDir: filepath.Join(dirs[i], "state"), LogFile: filepath.Join(t.TempDir(), "log"),
+			HTTPAddr: h.lanAddr + ":8080", P2PPort: 4717, NetNamespace: h.name,
 		}}}
-		tellIfFailed(t, b.Log)
-		b.boot(t)
+		dumpLogOnFailure(t, b.LogFile)
+		b.startProcess(t)
 		t.Cleanup(func() { b.Kill() })
 		c.boxes = append(c.boxes, b)
-		c.admit(t, b)
+		c.addBox(t, b)
 	}
-	c.settle(t)
+	c.waitUntilReplicated(t)
 	return c
 }
 
-func threeHouses(t *testing.T) circle { return newCircle(t, t.TempDir(), t.TempDir(), t.TempDir()) }
+func newThreeHouseCircle(t *testing.T) testCircle {
+	return newCircle(t, t.TempDir(), t.TempDir(), t.TempDir())
+}
 
-func (b *box) boot(t *testing.T) {
+func (b *testBox) startProcess(t *testing.T) {
 	started, err := boxproc.Start(t.Context(), b.Config)
 	must(t, err)
 	b.Box = started
 }
 
-func (b *box) process() process { return process(b.PID()) }
+func (b *testBox) process() processID { return processID(b.PID()) }
 
-func (c circle) admit(t *testing.T, b *box) {
-	keeper := api.Keeper{Login: "keeper-" + b.name, Password: password}
+func (c testCircle) addBox(t *testing.T, b *testBox) {
+	keeper := api.KeeperCredentials{Login: "keeper-" + b.name, Password: testPassword}
 	if b == c.boxes[0] {
-		must(t, b.Found(t.Context(), api.Found{Circle: "Hens", House: b.name, Box: "box-" + b.name, Keeper: keeper}))
+		must(t, b.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Hens", House: b.name, Box: "box-" + b.name, Keeper: keeper}))
 		return
 	}
-	ticket, err := c.boxes[0].InviteBox(t.Context(), api.BoxInvite{Waived: true})
+	ticket, err := c.boxes[0].InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
 	must(t, err)
-	must(t, b.Join(t.Context(), api.Join{Ticket: ticket.Text, House: b.name, Box: "box-" + b.name, Keeper: keeper}, func(api.Step) {}))
+	must(t, b.JoinCircle(t.Context(), api.JoinRequest{Ticket: ticket.Text, House: b.name, Box: "box-" + b.name, Keeper: keeper}, func(api.JoinProgress) {}))
 }
 
-// settle returns when every box says that all is in all houses, and these reach each other directly.
-func (c circle) settle(t *testing.T) {
+// waitUntilReplicated returns when every box says that all is in all houses, and these reach each other directly.
+func (c testCircle) waitUntilReplicated(t *testing.T) {
 	t.Helper()
 	for _, b := range c.boxes {
-		soon(t, func() error {
+		eventually(t, func() error {
 			r, err := b.Status(t.Context())
-			if err != nil || c.settled(r) {
+			if err != nil || c.isReplicated(r) {
 				return err
 			}
 			time.Sleep(200 * time.Millisecond) // a report asks all houses
-			return errors.New(boxproc.Tell(r))
+			return errors.New(boxproc.FormatStatus(r))
 		})
 	}
 }
 
-func (c circle) settled(r status.Report) bool {
+func (c testCircle) isReplicated(r status.Report) bool {
 	for _, sp := range r.Spaces {
 		if len(sp.Houses) != len(c.boxes) {
 			return false
 		}
 	}
 	for _, h := range r.Houses {
-		if h.Reached.How == status.Through {
+		if h.Connection.Kind == status.ConnRelayed {
 			return false
 		}
 	}
-	return r.Settled() || len(c.boxes) == 1
+	return r.IsFullyReplicated() || len(c.boxes) == 1
 }
 
-// person makes an account at a box, and returns when its space is in all houses, which know its app's password.
-func (c circle) person(t *testing.T, at *box, login string) person {
-	_, err := at.AddAccount(t.Context(), api.NewAccount{Login: login, FullName: login, Password: password})
+// addUser makes an account at a box, and returns when its space is in all houses, which know its app's password.
+func (c testCircle) addUser(t *testing.T, at *testBox, login string) testUser {
+	_, err := at.AddAccount(t.Context(), api.AddAccountRequest{Login: login, FullName: login, Password: testPassword})
 	must(t, err)
-	device, err := at.AddDevice(t.Context(), login, "laptop")
+	appPassword, err := at.AddAppPassword(t.Context(), login, "laptop")
 	must(t, err)
-	p := person{login, device.Password}
-	c.settle(t)
+	p := testUser{login, appPassword.Password}
+	c.waitUntilReplicated(t)
 	for _, b := range c.boxes {
-		soon(t, func() error { return p.at(b).has("") })
+		eventually(t, func() error { return p.clientFor(b).checkExists("") })
 	}
 	return p
 }
 
-// leaders reads from the log who leads each shard, as far as this box knows.
-func (c circle) leaders(t *testing.T, b *box) map[string]*box {
-	boxes := map[string]*box{}
+// shardLeaders reads from the log who leads each shard, as far as this box knows.
+func (c testCircle) shardLeaders(t *testing.T, b *testBox) map[string]*testBox {
+	boxes := map[string]*testBox{}
 	for _, other := range c.boxes {
-		said, err := other.Client.Box(t.Context())
+		info, err := other.Client.BoxInfo(t.Context())
 		must(t, err)
-		boxes[said.ID.Short()] = other
+		boxes[info.ID.Short()] = other
 	}
-	log, err := os.ReadFile(b.Log)
+	log, err := os.ReadFile(b.LogFile)
 	must(t, err)
-	leaders := map[string]*box{}
+	leaders := map[string]*testBox{}
 	for _, m := range regexp.MustCompile(`msg=leader .*shard=(\w+) .*box=(\w+)`).FindAllStringSubmatch(string(log), -1) {
 		leaders[m[1]] = boxes[m[2]]
 	}
 	return leaders
 }
 
-// writer makes a person, who writes at a box until that leads their space.
-func (c circle) writer(t *testing.T, at *box, login string) person {
-	before := c.leaders(t, at)
-	p := c.person(t, at, login)
-	soon(t, func() error {
-		must(t, p.at(at).putKept("note", noise(100)))
-		for shard, leader := range c.leaders(t, at) {
+// addUserLedBy makes a person, who writes at a box until that leads their space.
+func (c testCircle) addUserLedBy(t *testing.T, at *testBox, login string) testUser {
+	before := c.shardLeaders(t, at)
+	p := c.addUser(t, at, login)
+	eventually(t, func() error {
+		must(t, p.clientFor(at).putDurable("note", randomData(100)))
+		for shard, leader := range c.shardLeaders(t, at) {
 			if _, old := before[shard]; !old && leader == at {
 				return nil
 			}
@@ -145,8 +147,8 @@ func (c circle) writer(t *testing.T, at *box, login string) person {
 	return p
 }
 
-// other is the box n houses down the street.
-func (c circle) other(b *box, n int) *box {
+// boxAfter is the box n houses down the street.
+func (c testCircle) boxAfter(b *testBox, n int) *testBox {
 	for i := range c.boxes {
 		if c.boxes[i] == b {
 			return c.boxes[(i+n)%len(c.boxes)]

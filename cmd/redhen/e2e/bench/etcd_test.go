@@ -15,54 +15,54 @@ import (
 	"time"
 )
 
-// etcd is a cluster of three, with the settings that it comes with.
-type etcd struct {
-	street
-	members []process
-	http    *http.Client
+// etcdCluster is a cluster of three, with the settings that it comes with.
+type etcdCluster struct {
+	testNetwork
+	members    []processID
+	httpClient *http.Client
 }
 
-func newEtcd(t *testing.T) etcd {
-	e := etcd{street: newStreet(t, 3), http: newClient()}
+func newEtcdCluster(t *testing.T) etcdCluster {
+	e := etcdCluster{testNetwork: newTestNetwork(t, 3), httpClient: newHTTPClient()}
 	var cluster []string
 	for _, h := range e.houses {
-		cluster = append(cluster, fmt.Sprintf("%s=http://%s:2380", h.name, h.public))
+		cluster = append(cluster, fmt.Sprintf("%s=http://%s:2380", h.name, h.publicAddr))
 	}
 	for _, h := range e.houses {
-		peers, clients := fmt.Sprintf("http://%s:2380", h.public), fmt.Sprintf("http://%s:2379", h.home)
-		e.members = append(e.members, h.start(t, "etcd", "--name", h.name, "--data-dir", t.TempDir(), "--initial-cluster", strings.Join(cluster, ","),
+		peers, clients := fmt.Sprintf("http://%s:2380", h.publicAddr), fmt.Sprintf("http://%s:2379", h.lanAddr)
+		e.members = append(e.members, h.startProgram(t, "etcd", "--name", h.name, "--data-dir", t.TempDir(), "--initial-cluster", strings.Join(cluster, ","),
 			"--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--listen-client-urls", clients, "--advertise-client-urls", clients))
 	}
-	e.settle(t)
+	e.waitUntilWritable(t)
 	return e
 }
 
-func (e etcd) call(ctx context.Context, at house, path, body string, into any) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprintf("http://%s:2379/v3/%s", at.home, path), strings.NewReader(body))
+func (e etcdCluster) callAPI(ctx context.Context, at houseNamespace, path, body string, into any) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, fmt.Sprintf("http://%s:2379/v3/%s", at.lanAddr, path), strings.NewReader(body))
 	if err != nil {
 		return err
 	}
-	var answer bytes.Buffer
-	if _, err := fetch(e.http, req, &answer); err != nil {
+	var response bytes.Buffer
+	if _, err := doRequest(e.httpClient, req, &response); err != nil {
 		return err
 	}
-	return json.Unmarshal(answer.Bytes(), into)
+	return json.Unmarshal(response.Bytes(), into)
 }
 
-func (e etcd) put(ctx context.Context, at house) error {
-	return e.call(ctx, at, "kv/put", `{"key": "bm90ZQ==", "value": "ZWdncw=="}`, &struct{}{})
+func (e etcdCluster) putKey(ctx context.Context, at houseNamespace) error {
+	return e.callAPI(ctx, at, "kv/put", `{"key": "bm90ZQ==", "value": "ZWdncw=="}`, &struct{}{})
 }
 
-// putSoon returns when a write is accepted. It begins another every 100 ms: those for a dead leader are never answered.
-func (e etcd) putSoon(t *testing.T, at house) {
-	var tries sync.WaitGroup
-	defer tries.Wait()
-	ctx, end := context.WithTimeoutCause(t.Context(), patience, errors.New("etcd takes no write"))
-	defer end()
+// putUntilAccepted returns when a write is accepted. It begins another every 100 ms: those for a dead leader are never answered.
+func (e etcdCluster) putUntilAccepted(t *testing.T, at houseNamespace) {
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	ctx, cancel := context.WithTimeoutCause(t.Context(), waitTimeout, errors.New("etcd takes no write"))
+	defer cancel()
 	for ctx.Err() == nil {
-		tries.Go(func() {
-			if e.put(ctx, at) == nil {
-				end()
+		attempts.Go(func() {
+			if e.putKey(ctx, at) == nil {
+				cancel()
 			}
 		})
 		select {
@@ -75,24 +75,24 @@ func (e etcd) putSoon(t *testing.T, at house) {
 	}
 }
 
-// settle returns when every member takes writes.
-func (e etcd) settle(t *testing.T) {
+// waitUntilWritable returns when every member takes writes.
+func (e etcdCluster) waitUntilWritable(t *testing.T) {
 	for _, h := range e.houses {
-		e.putSoon(t, h)
+		e.putUntilAccepted(t, h)
 	}
 }
 
-// roles returns the house of the leader, and another.
-func (e etcd) roles(t *testing.T) (leader, follower house) {
-	soon(t, func() error {
+// leaderAndFollower returns the house of the leader, and another.
+func (e etcdCluster) leaderAndFollower(t *testing.T) (leader, follower houseNamespace) {
+	eventually(t, func() error {
 		for i, h := range e.houses {
 			var status struct {
 				Header struct {
-					Member string `json:"member_id"`
+					MemberID string `json:"member_id"`
 				}
 				Leader string
 			}
-			if e.call(t.Context(), h, "maintenance/status", "{}", &status) == nil && status.Leader == status.Header.Member {
+			if e.callAPI(t.Context(), h, "maintenance/status", "{}", &status) == nil && status.Leader == status.Header.MemberID {
 				leader, follower = h, e.houses[(i+1)%len(e.houses)]
 				return nil
 			}

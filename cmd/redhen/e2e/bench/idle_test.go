@@ -11,58 +11,58 @@ import (
 )
 
 const (
-	calmsDown = time.Minute
-	idleFor   = 5*time.Minute + 10*time.Second // in which every box asks its friends how they are
+	quiesceDelay = time.Minute
+	idleDuration = 5*time.Minute + 10*time.Second // in which every box asks its friends how they are
 )
 
-// idle is what the busiest house of a street uses while nobody does anything.
-type idle struct {
-	sent      float64 // bytes a second, to one friend
-	memory    float64 // MiB
-	processor float64 // percent of a core
+// idleUsage is what the busiest house of a street uses while nobody does anything.
+type idleUsage struct {
+	bytesPerSecond float64 // bytes a second, to one friend
+	memoryMiB      float64 // MiB
+	cpuPercent     float64 // percent of a core
 }
 
-// TestIdle: three houses with 100 spaces, beside an empty etcd.
-func TestIdle(t *testing.T) {
-	needs(t, "etcd")
+// TestIdle_ResourceUsage: three houses with 100 spaces, beside an empty etcd.
+func TestIdle_ResourceUsage(t *testing.T) {
+	requireTools(t, "etcd")
 	t.Parallel()
-	c, e := threeHouses(t), newEtcd(t)
+	c, e := newThreeHouseCircle(t), newEtcdCluster(t)
 	for i := len(c.boxes); i < 100; i++ {
-		_, err := c.boxes[i%3].AddAccount(t.Context(), api.NewAccount{Login: fmt.Sprint("person", i), Password: password})
+		_, err := c.boxes[i%3].AddAccount(t.Context(), api.AddAccountRequest{Login: fmt.Sprint("person", i), Password: testPassword})
 		must(t, err)
 	}
-	c.settle(t)
-	time.Sleep(calmsDown)
-	c.settle(t) // each has heard that the new spaces have come to rest
-	ours := c.watch(t, []process{c.boxes[0].process(), c.boxes[1].process(), c.boxes[2].process()})
-	theirs := e.watch(t, e.members)
-	time.Sleep(idleFor)
-	got, peer := ours(), theirs()
-	figure("idle_sent", got.sent, "B/s", peer.sent)
-	figure("idle_memory", got.memory, "MiB", peer.memory)
-	figure("idle_processor", got.processor, "%", peer.processor)
+	c.waitUntilReplicated(t)
+	time.Sleep(quiesceDelay)
+	c.waitUntilReplicated(t) // each has heard that the new spaces have come to rest
+	boxUsage := c.startUsageMeter(t, []processID{c.boxes[0].process(), c.boxes[1].process(), c.boxes[2].process()})
+	etcdUsage := e.startUsageMeter(t, e.members)
+	time.Sleep(idleDuration)
+	got, baseline := boxUsage(), etcdUsage()
+	printMeasurement("idle_sent", got.bytesPerSecond, "B/s", baseline.bytesPerSecond)
+	printMeasurement("idle_memory", got.memoryMiB, "MiB", baseline.memoryMiB)
+	printMeasurement("idle_processor", got.cpuPercent, "%", baseline.cpuPercent)
 }
 
-// watch returns what tells the use from now until it is called. Each house has one of the programs.
-func (s street) watch(t *testing.T, programs []process) func() idle {
+// startUsageMeter returns what tells the use from now until it is called. Each house has one of the programs.
+func (s testNetwork) startUsageMeter(t *testing.T, processes []processID) func() idleUsage {
 	began := time.Now()
-	var most idle
-	busy, sent := map[process]time.Duration{}, map[[2]house]int64{}
+	var peak idleUsage
+	cpuBefore, sentBefore := map[processID]time.Duration{}, map[[2]houseNamespace]int64{}
 	for i, from := range s.houses {
-		busy[programs[i]], most.memory = programs[i].busy(t), max(most.memory, programs[i].memory(t))
+		cpuBefore[processes[i]], peak.memoryMiB = processes[i].cpuTime(t), max(peak.memoryMiB, processes[i].anonMemoryMiB(t))
 		for _, to := range s.houses {
-			sent[[2]house{from, to}] = s.Sent(from.public, to.public)
+			sentBefore[[2]houseNamespace{from, to}] = s.BytesSent(from.publicAddr, to.publicAddr)
 		}
 	}
-	return func() idle {
-		passed := time.Since(began).Seconds()
-		for p, before := range busy {
-			most.memory = max(most.memory, p.memory(t))
-			most.processor = max(most.processor, 100*(p.busy(t)-before).Seconds()/passed)
+	return func() idleUsage {
+		elapsed := time.Since(began).Seconds()
+		for p, before := range cpuBefore {
+			peak.memoryMiB = max(peak.memoryMiB, p.anonMemoryMiB(t))
+			peak.cpuPercent = max(peak.cpuPercent, 100*(p.cpuTime(t)-before).Seconds()/elapsed)
 		}
-		for way, before := range sent {
-			most.sent = max(most.sent, float64(s.Sent(way[0].public, way[1].public)-before)/passed)
+		for pair, before := range sentBefore {
+			peak.bytesPerSecond = max(peak.bytesPerSecond, float64(s.BytesSent(pair[0].publicAddr, pair[1].publicAddr)-before)/elapsed)
 		}
-		return most
+		return peak
 	}
 }

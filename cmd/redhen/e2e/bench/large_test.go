@@ -16,81 +16,81 @@ import (
 )
 
 const (
-	large   = 200 << 20
-	oneLine = large / payload // seconds
+	largeFileSize         = 200 << 20
+	uplinkTransferSeconds = largeFileSize / payloadBytesPerSecond // seconds
 )
 
-// TestLarge: a film is put at one house, and travels to the others while somebody writes notes.
-func TestLarge(t *testing.T) {
-	needs(t)
-	c := threeHouses(t)
+// TestLarge_ReplicationTime: a film is put at one house, and travels to the others while somebody writes notes.
+func TestLarge_ReplicationTime(t *testing.T) {
+	requireTools(t)
+	c := newThreeHouseCircle(t)
 	a := c.boxes[0]
-	mia := c.writer(t, a, "mia")
-	notes := writeNotes(t, c.writer(t, a, "ben").at(a))
+	mia := c.addUserLedBy(t, a, "mia")
+	stopWrites := startSmallWrites(t, c.addUserLedBy(t, a, "ben").clientFor(a))
 	began := time.Now()
 	var put sync.WaitGroup
 	defer put.Wait()
 	put.Go(func() {
-		if err := mia.at(a).put("film", noise(large)); err != nil {
+		if err := mia.clientFor(a).putFile("film", randomData(largeFileSize)); err != nil {
 			t.Error(err)
 		}
 	})
 	waiting := slices.Clone(c.boxes[1:])
 	for _, name := range []string{"large_second_house", "large_third_house"} {
-		soon(t, func() error {
-			i := slices.IndexFunc(waiting, func(b *box) bool { return b.holds(mia, "film") == nil })
+		eventually(t, func() error {
+			i := slices.IndexFunc(waiting, func(b *testBox) bool { return b.checkHasLargeFile(mia, "film") == nil })
 			if i < 0 {
-				return waiting[0].holds(mia, "nothing")
+				return waiting[0].checkHasLargeFile(mia, "nothing")
 			}
 			waiting = slices.Delete(waiting, i, i+1)
 			return nil
 		})
-		figure(name, time.Since(began).Seconds(), "s", oneLine)
+		printMeasurement(name, time.Since(began).Seconds(), "s", uplinkTransferSeconds)
 	}
-	figure("large_write_meanwhile", ms(notes()), "ms", ms(Trip))
+	printMeasurement("large_write_meanwhile", milliseconds(stopWrites()), "ms", milliseconds(RoundTripTime))
 }
 
-// TestLargeBySyncthing is the same for the peer.
-func TestLargeBySyncthing(t *testing.T) {
-	needs(t, "syncthing")
+// TestLarge_SyncthingBaseline is the same for the peer.
+func TestLarge_SyncthingBaseline(t *testing.T) {
+	requireTools(t, "syncthing")
 	t.Parallel()
-	s := newSyncthing(t)
-	writeFiles(t, s.folders[0], 1, large)
+	s := newSyncthingCluster(t)
+	writeRandomFiles(t, s.folders[0], 1, largeFileSize)
 	began := time.Now()
-	s.scan(t)
+	s.rescanFolder(t)
 	for i, name := range []string{"large_second_house_syncthing", "large_third_house_syncthing"} {
-		s.await(t, 2+i, 1)
-		figure(name, time.Since(began).Seconds(), "s", oneLine)
+		s.waitForFiles(t, 2+i, 1)
+		printMeasurement(name, time.Since(began).Seconds(), "s", uplinkTransferSeconds)
 	}
 }
 
-// TestReturn: a box that was switched off fetches what two others have, while somebody writes notes at one of them.
-func TestReturn(t *testing.T) {
-	needs(t)
-	c := threeHouses(t)
-	a, b, late := c.boxes[0], c.boxes[1], c.boxes[2]
-	mia, ben := c.writer(t, a, "mia"), c.writer(t, a, "ben")
-	late.Stop()
-	c.Free(true)
-	must(t, mia.at(a).put("film", noise(large)))
-	soon(t, func() error { return b.holds(mia, "film") })
-	c.Free(false)
+// TestReturn_CatchUpAfterDowntime: a box that was switched off fetches what two others have, while somebody writes notes at one of them.
+func TestReturn_CatchUpAfterDowntime(t *testing.T) {
+	requireTools(t)
+	c := newThreeHouseCircle(t)
+	a, b, offline := c.boxes[0], c.boxes[1], c.boxes[2]
+	mia, ben := c.addUserLedBy(t, a, "mia"), c.addUserLedBy(t, a, "ben")
+	offline.Stop()
+	c.SetUnthrottled(true)
+	must(t, mia.clientFor(a).putFile("film", randomData(largeFileSize)))
+	eventually(t, func() error { return b.checkHasLargeFile(mia, "film") })
+	c.SetUnthrottled(false)
 	for range 30 { // the boxes get used to their line again
-		must(t, ben.at(a).putKept("note", noise(100)))
+		must(t, ben.clientFor(a).putDurable("note", randomData(100)))
 	}
-	notes := writeNotes(t, ben.at(a))
-	back := took(func() {
-		late.boot(t)
-		soon(t, func() error { return late.holds(mia, "film") })
+	stopWrites := startSmallWrites(t, ben.clientFor(a))
+	catchUpTime := timeCall(func() {
+		offline.startProcess(t)
+		eventually(t, func() error { return offline.checkHasLargeFile(mia, "film") })
 	})
-	figure("return", oneLine/back.Seconds(), "lines", 2)
-	figure("return_write_meanwhile", ms(notes()), "ms", ms(Trip))
+	printMeasurement("return", uplinkTransferSeconds/catchUpTime.Seconds(), "lines", 2)
+	printMeasurement("return_write_meanwhile", milliseconds(stopWrites()), "ms", milliseconds(RoundTripTime))
 }
 
-// holds returns nil when the box lists a file, and has as many bytes of chunks on its disk as a large one.
-func (b *box) holds(p person, path string) error {
+// checkHasLargeFile returns nil when the box lists a file, and has as many bytes of chunks on its disk as a large one.
+func (b *testBox) checkHasLargeFile(p testUser, path string) error {
 	time.Sleep(50 * time.Millisecond) // looking takes a processor that the boxes need
-	chunks, err := filepath.Glob(filepath.Join(b.Dir, statedir.Chunks, "??", strings.Repeat("[0-9a-f]", 64)))
+	chunks, err := filepath.Glob(filepath.Join(b.StateDir, statedir.ChunksDir, "??", strings.Repeat("[0-9a-f]", 64)))
 	if err != nil {
 		return err
 	}
@@ -100,26 +100,26 @@ func (b *box) holds(p person, path string) error {
 			bytes += info.Size()
 		}
 	}
-	if bytes < large {
+	if bytes < largeFileSize {
 		return fmt.Errorf("%s has %d bytes", b.name, bytes)
 	}
-	return p.at(b).has(path)
+	return p.clientFor(b).checkExists(path)
 }
 
-// writeNotes writes two a second until stop, which returns how long one usually took.
-func writeNotes(t *testing.T, d door) (stop func() time.Duration) {
+// startSmallWrites writes two a second until stop, which returns how long one usually took.
+func startSmallWrites(t *testing.T, d userClient) (stop func() time.Duration) {
 	done, result := make(chan struct{}), make(chan time.Duration)
 	go func() { // ends with stop
-		var all []time.Duration
+		var durations []time.Duration
 		for {
-			all = append(all, took(func() {
-				if err := d.putKept("note", noise(100)); err != nil {
+			durations = append(durations, timeCall(func() {
+				if err := d.putDurable("note", randomData(100)); err != nil {
 					t.Error(err)
 				}
 			}))
 			select {
 			case <-done:
-				result <- median(all)
+				result <- median(durations)
 				return
 			case <-time.After(400 * time.Millisecond):
 			}

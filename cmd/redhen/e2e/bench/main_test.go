@@ -20,35 +20,35 @@ import (
 )
 
 var (
-	program = flag.String("program", "", "the redhen that is measured")
-	serve   = flag.String("serve", "", "be the plain file server of this folder")
+	programFlag  = flag.String("program", "", "the redhen that is measured")
+	serveDirFlag = flag.String("serve", "", "be the plain file server of this folder")
 )
 
 // Patience, for slow machines.
 const (
-	patience  = 150 * time.Second
-	lookEvery = 20 * time.Millisecond
+	waitTimeout  = 150 * time.Second
+	pollInterval = 20 * time.Millisecond
 )
 
 func TestMain(m *testing.M) {
 	switch flag.Parse(); {
-	case *serve != "":
-		fmt.Fprintln(os.Stderr, http.ListenAndServe(":8081", http.FileServer(http.Dir(*serve))))
+	case *serveDirFlag != "":
+		fmt.Fprintln(os.Stderr, http.ListenAndServe(":8081", http.FileServer(http.Dir(*serveDirFlag))))
 		os.Exit(1)
-	case *program == "":
+	case *programFlag == "":
 		os.Exit(m.Run())
 	}
 	os.Exit(homenet.Main(m.Run))
 }
 
-// needs fails a measurement that cannot be made.
-func needs(t *testing.T, programs ...string) {
+// requireTools fails a measurement that cannot be made.
+func requireTools(t *testing.T, programs ...string) {
 	t.Helper()
-	if *program == "" {
+	if *programFlag == "" {
 		t.Fatal("-program is missing; make bench runs these")
 	}
-	if why := homenet.Missing(); why != "" {
-		t.Fatal(why)
+	if reason := homenet.UnavailableReason(); reason != "" {
+		t.Fatal(reason)
 	}
 	for _, p := range programs {
 		if _, err := exec.LookPath(p); err != nil {
@@ -57,37 +57,39 @@ func needs(t *testing.T, programs ...string) {
 	}
 }
 
-// figure prints one line: name value unit floor.
-func figure(name string, value float64, unit string, floor float64) {
-	fmt.Println(name, short(value), unit, short(floor))
+// printMeasurement prints one line: name value unit floor.
+func printMeasurement(name string, value float64, unit string, baseline float64) {
+	fmt.Println(name, formatNumber(value), unit, formatNumber(baseline))
 }
 
-// short keeps three digits, and all before the point.
-func short(v float64) string {
+// formatNumber keeps three digits, and all before the point.
+func formatNumber(v float64) string {
 	if v == 0 {
 		return "0"
 	}
 	return strconv.FormatFloat(v, 'f', max(0, 2-int(math.Floor(math.Log10(math.Abs(v))))), 64)
 }
 
-func ms(d time.Duration) float64 { return d.Seconds() * 1000 }
+func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 
-func median(all []time.Duration) time.Duration { return slices.Sorted(slices.Values(all))[len(all)/2] }
+func median(durations []time.Duration) time.Duration {
+	return slices.Sorted(slices.Values(durations))[len(durations)/2]
+}
 
-// took is how long do takes.
-func took(do func()) time.Duration {
+// timeCall is how long do takes.
+func timeCall(fn func()) time.Duration {
 	began := time.Now()
-	do()
+	fn()
 	return time.Since(began)
 }
 
-// usually is the median time of so many runs.
-func usually(runs int, do func()) time.Duration {
-	var all []time.Duration
+// medianDuration is the median time of so many runs.
+func medianDuration(runs int, fn func()) time.Duration {
+	var durations []time.Duration
 	for range runs {
-		all = append(all, took(do))
+		durations = append(durations, timeCall(fn))
 	}
-	return median(all)
+	return median(durations)
 }
 
 func must(t *testing.T, err error) {
@@ -97,36 +99,36 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// soon tries until there is no error.
-func soon(t *testing.T, try func() error) {
+// eventually tries until there is no error.
+func eventually(t *testing.T, try func() error) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(lookEvery) {
+	for began := time.Now(); ; time.Sleep(pollInterval) {
 		err := try()
 		if err == nil {
 			return
 		}
-		if time.Since(began) > patience {
-			t.Fatalf("not within %v: %v", patience, err)
+		if time.Since(began) > waitTimeout {
+			t.Fatalf("not within %v: %v", waitTimeout, err)
 		}
 	}
 }
 
-// run runs commands, one a line, whose words have no spaces.
-func run(t *testing.T, format string, args ...any) {
+// runCommands runs commands, one a line, whose words have no spaces.
+func runCommands(t *testing.T, format string, args ...any) {
 	t.Helper()
 	for line := range strings.Lines(fmt.Sprintf(format, args...)) {
-		words := strings.Fields(line)
-		if out, err := exec.Command(words[0], words[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v: %s", words, err, out)
+		argv := strings.Fields(line)
+		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", argv, err, out)
 		}
 	}
 }
 
-// tellIfFailed shows the end of a log when the test has failed.
-func tellIfFailed(t *testing.T, log string) {
+// dumpLogOnFailure shows the end of a log when the test has failed.
+func dumpLogOnFailure(t *testing.T, log string) {
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("%s ends:\n%s", log, boxproc.LastWords(log, 15))
+			t.Logf("%s ends:\n%s", log, boxproc.LogTail(log, 15))
 		}
 	})
 }

@@ -21,104 +21,104 @@ import (
 )
 
 const (
-	million = 1_000_000
-	nowhere = "ostrich" // in no name
+	millionFiles   = 1_000_000
+	unmatchedQuery = "ostrich" // in no name
 )
 
-// TestMillion: a box with 1,000,000 files in one space starts from a card of which nothing is in memory, is searched,
+// TestMillion_StartSearchAndStop: a box with 1,000,000 files in one space starts from a card of which nothing is in memory, is searched,
 // loses its power, and stops. The floor of starts and stops is the same box before it was filled.
-func TestMillion(t *testing.T) {
-	needs(t, "mkfs.ext4")
-	card := newCard(t)
-	c := newCircle(t, card.dir)
+func TestMillion_StartSearchAndStop(t *testing.T) {
+	requireTools(t, "mkfs.ext4")
+	disk := newLoopDisk(t)
+	c := newCircle(t, disk.mountPoint)
 	b := c.boxes[0]
-	device, err := b.AddDevice(t.Context(), "keeper-"+b.name, "laptop")
+	appPassword, err := b.AddAppPassword(t.Context(), "keeper-"+b.name, "laptop")
 	must(t, err)
-	d := person{"keeper-" + b.name, device.Password}.at(b)
-	d.putMany(t, "notes", 16, 20e3, d.put) // the million share their contents
-	start := func(path string) (took time.Duration, megabytes float64) {
-		card.chill(t)
-		began, before := time.Now(), card.read(t)
-		b.boot(t)
-		soon(t, func() error { return d.ask("GET", path, io.Discard) })
-		return time.Since(began), (card.read(t) - before) / 1e6
+	d := testUser{"keeper-" + b.name, appPassword.Password}.clientFor(b)
+	d.putMany(t, "notes", 16, 20e3, d.putFile) // the million share their contents
+	start := func(path string) (elapsed time.Duration, megabytes float64) {
+		disk.dropCaches(t)
+		began, before := time.Now(), disk.bytesRead(t)
+		b.startProcess(t)
+		eventually(t, func() error { return d.davRequestNoBody("GET", path, io.Discard) })
+		return time.Since(began), (disk.bytesRead(t) - before) / 1e6
 	}
 	b.Stop()
-	fewStart, fewRead := start("notes/note 0.dat")
-	fewStop := took(b.Stop)
+	baselineStart, baselineRead := start("notes/note 0.dat")
+	baselineStop := timeCall(b.Stop)
 
-	must(t, raftnodetest.Fill(b.stateOfSpace(t), million))
+	must(t, raftnodetest.PopulateState(b.spaceStatePath(t), millionFiles))
 	debug.FreeOSMemory()
-	folder, name := raftnodetest.FilledName(million / 2)
-	floor := ms(lookThroughNames(t))
-	b.boot(t) // the box has never seen this state
-	soon(t, func() error { return d.has(folder + "/" + name) })
+	folder, name := raftnodetest.GeneratedFileName(millionFiles / 2)
+	baseline := milliseconds(timeInMemorySearch(t))
+	b.startProcess(t) // the box has never seen this state
+	eventually(t, func() error { return d.checkExists(folder + "/" + name) })
 	b.Stop()
 	for _, after := range []string{"", "_after_power_cut"} {
 		spent, read := start(folder + "/" + name)
-		figure("million_start"+after, spent.Seconds(), "s", fewStart.Seconds())
-		figure("million_start"+after+"_reads", read, "MB", fewRead)
+		printMeasurement("million_start"+after, spent.Seconds(), "s", baselineStart.Seconds())
+		printMeasurement("million_start"+after+"_reads", read, "MB", baselineRead)
 		if after == "" {
-			figure("million_search_first_ever", ms(took(d.search(t, d.loggedIn(t), nowhere, ""))), "ms", floor)
-			soon(t, func() error { return b.hasOne("*" + statedir.DotNames) })
-			d.putMany(t, "more", 300, 100, d.put)
+			printMeasurement("million_search_first_ever", milliseconds(timeCall(d.searchFunc(t, d.newWebSession(t), unmatchedQuery, ""))), "ms", baseline)
+			eventually(t, func() error { return b.checkShardFileExists("*" + statedir.SuffixNameIndex) })
+			d.putMany(t, "more", 300, 100, d.putFile)
 			b.Kill()
 		}
 	}
-	browser := d.loggedIn(t)
-	figure("million_search_after_start", ms(took(d.search(t, browser, nowhere, ""))), "ms", floor)
-	figure("million_search_none", ms(usually(11, d.search(t, browser, nowhere, ""))), "ms", floor)
-	figure("million_search_one", ms(usually(11, d.search(t, browser, name, folder))), "ms", floor)
-	figure("million_search_many", ms(usually(11, d.search(t, browser, ".jpg", "folder 0"))), "ms", floor)
-	must(t, d.lists("more", 300))
-	must(t, d.put("last", noise(100)))
-	figure("million_stop", took(b.Stop).Seconds(), "s", fewStop.Seconds())
+	browser := d.newWebSession(t)
+	printMeasurement("million_search_after_start", milliseconds(timeCall(d.searchFunc(t, browser, unmatchedQuery, ""))), "ms", baseline)
+	printMeasurement("million_search_none", milliseconds(medianDuration(11, d.searchFunc(t, browser, unmatchedQuery, ""))), "ms", baseline)
+	printMeasurement("million_search_one", milliseconds(medianDuration(11, d.searchFunc(t, browser, name, folder))), "ms", baseline)
+	printMeasurement("million_search_many", milliseconds(medianDuration(11, d.searchFunc(t, browser, ".jpg", "folder 0"))), "ms", baseline)
+	must(t, d.checkFileCount("more", 300))
+	must(t, d.putFile("last", randomData(100)))
+	printMeasurement("million_stop", timeCall(b.Stop).Seconds(), "s", baselineStop.Seconds())
 	start(folder + "/" + name)
 	time.Sleep(3 * time.Second) // all that walks a state after a start has begun
-	figure("million_stop_after_start", took(b.Stop).Seconds(), "s", fewStop.Seconds())
+	printMeasurement("million_stop_after_start", timeCall(b.Stop).Seconds(), "s", baselineStop.Seconds())
 }
 
-// stateOfSpace is the state file of the box's one space.
-func (b *box) stateOfSpace(t *testing.T) string {
-	entries, err := os.ReadDir(filepath.Join(b.Dir, statedir.Shards))
+// spaceStatePath is the state file of the box's one space.
+func (b *testBox) spaceStatePath(t *testing.T) string {
+	entries, err := os.ReadDir(filepath.Join(b.StateDir, statedir.ShardsDir))
 	must(t, err)
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) == ".db" && !strings.HasPrefix(e.Name(), ident.CircleShard.String()) {
-			return filepath.Join(b.Dir, statedir.Shards, e.Name())
+			return filepath.Join(b.StateDir, statedir.ShardsDir, e.Name())
 		}
 	}
 	t.Fatal("no state of a space")
 	return ""
 }
 
-// hasOne returns nil when a file of that pattern lies beside the states.
-func (b *box) hasOne(pattern string) error {
-	found, err := filepath.Glob(filepath.Join(b.Dir, statedir.Shards, pattern))
+// checkShardFileExists returns nil when a file of that pattern lies beside the states.
+func (b *testBox) checkShardFileExists(pattern string) error {
+	found, err := filepath.Glob(filepath.Join(b.StateDir, statedir.ShardsDir, pattern))
 	if err == nil && len(found) == 0 {
 		err = fmt.Errorf("%s has no %s", b.name, pattern)
 	}
 	return err
 }
 
-// lookThroughNames is how long a search takes where all names stand side by side in memory.
-func lookThroughNames(t *testing.T) time.Duration {
+// timeInMemorySearch is how long a search takes where all names stand side by side in memory.
+func timeInMemorySearch(t *testing.T) time.Duration {
 	var names []byte
-	for n := range million {
-		_, name := raftnodetest.FilledName(n)
+	for n := range millionFiles {
+		_, name := raftnodetest.GeneratedFileName(n)
 		names = append(names, name...)
 	}
-	return usually(11, func() {
-		if bytes.Contains(names, []byte(nowhere)) {
+	return medianDuration(11, func() {
+		if bytes.Contains(names, []byte(unmatchedQuery)) {
 			t.Fatal("a name has what none should have")
 		}
 	})
 }
 
-// search returns what asks the page, which must show a hit in that folder; without one, none.
-func (d door) search(t *testing.T, session *http.Client, query, folder string) func() {
+// searchFunc returns what asks the page, which must show a hit in that folder; without one, none.
+func (d userClient) searchFunc(t *testing.T, session *http.Client, query, folder string) func() {
 	return func() {
 		var page strings.Builder
-		must(t, get(session, d.page("")+"?q="+url.QueryEscape(query), &page))
+		must(t, httpGet(session, d.folderPageURL("")+"?q="+url.QueryEscape(query), &page))
 		if got := page.String(); !strings.Contains(got, folder) || folder == "" && strings.Contains(got, "folder 0") {
 			t.Fatalf("the search for %q: want hits in %q\n%s", query, folder, got)
 		}

@@ -29,19 +29,19 @@ const syncthingConfig = `<configuration version="35">
 </options>
 </configuration>`
 
-// syncthing shares one folder between three houses.
-type syncthing struct {
-	street
-	folders []string
-	http    *http.Client
+// syncthingCluster shares one folder between three houses.
+type syncthingCluster struct {
+	testNetwork
+	folders    []string
+	httpClient *http.Client
 }
 
-func newSyncthing(t *testing.T) syncthing {
-	s := syncthing{street: newStreet(t, 3), http: newClient()}
+func newSyncthingCluster(t *testing.T) syncthingCluster {
+	s := syncthingCluster{testNetwork: newTestNetwork(t, 3), httpClient: newHTTPClient()}
 	var dirs, ids []string
 	for range s.houses {
 		dir := t.TempDir()
-		run(t, "syncthing generate --no-default-folder --skip-port-probing --home %s", dir)
+		runCommands(t, "syncthing generate --no-default-folder --skip-port-probing --home %s", dir)
 		id, err := exec.Command("syncthing", "serve", "--device-id", "--home", dir).Output()
 		must(t, err)
 		dirs, ids, s.folders = append(dirs, dir), append(ids, string(bytes.TrimSpace(id))), append(s.folders, t.TempDir())
@@ -51,63 +51,63 @@ func newSyncthing(t *testing.T) syncthing {
 		for n, id := range ids {
 			address := "dynamic" // two that call each other at once hang, so only the later one calls
 			if n < i {
-				address = fmt.Sprintf("tcp://%s:22000", s.houses[n].public)
+				address = fmt.Sprintf("tcp://%s:22000", s.houses[n].publicAddr)
 			}
 			shares += fmt.Sprintf(`<device id="%s"/>`, id)
 			devices += fmt.Sprintf(`<device id="%s"><address>%s</address></device>`, id, address)
 		}
-		must(t, os.WriteFile(filepath.Join(dirs[i], "config.xml"), fmt.Appendf(nil, syncthingConfig, s.folders[i], shares, devices, h.home), 0o600))
-		h.start(t, "syncthing", "serve", "--no-browser", "--no-restart", "--home", dirs[i])
+		must(t, os.WriteFile(filepath.Join(dirs[i], "config.xml"), fmt.Appendf(nil, syncthingConfig, s.folders[i], shares, devices, h.lanAddr), 0o600))
+		h.startProgram(t, "syncthing", "serve", "--no-browser", "--no-restart", "--home", dirs[i])
 	}
 	for _, h := range s.houses {
-		soon(t, func() error { return s.connected(h) })
+		eventually(t, func() error { return s.checkConnected(h) })
 	}
 	return s
 }
 
-func (s syncthing) call(method string, at house, path string, into io.Writer) error {
-	req, err := http.NewRequest(method, fmt.Sprintf("http://%s:8384/rest/%s", at.home, path), nil)
+func (s syncthingCluster) callAPI(method string, at houseNamespace, path string, into io.Writer) error {
+	req, err := http.NewRequest(method, fmt.Sprintf("http://%s:8384/rest/%s", at.lanAddr, path), nil)
 	if err == nil {
 		req.Header.Set("X-API-Key", "eggs")
-		_, err = fetch(s.http, req, into)
+		_, err = doRequest(s.httpClient, req, into)
 	}
 	return err
 }
 
-func (s syncthing) connected(at house) error {
-	var answer bytes.Buffer
-	if err := s.call(http.MethodGet, at, "system/connections", &answer); err != nil {
+func (s syncthingCluster) checkConnected(at houseNamespace) error {
+	var body bytes.Buffer
+	if err := s.callAPI(http.MethodGet, at, "system/connections", &body); err != nil {
 		return err
 	}
-	var said struct {
+	var response struct {
 		Connections map[string]struct{ Connected bool }
 	}
-	if err := json.Unmarshal(answer.Bytes(), &said); err != nil {
+	if err := json.Unmarshal(body.Bytes(), &response); err != nil {
 		return err
 	}
-	lacking := len(s.houses) - 1
-	for _, c := range said.Connections {
+	missing := len(s.houses) - 1
+	for _, c := range response.Connections {
 		if c.Connected {
-			lacking--
+			missing--
 		}
 	}
-	if lacking > 0 {
-		return fmt.Errorf("Syncthing at %s lacks %d connections", at.name, lacking)
+	if missing > 0 {
+		return fmt.Errorf("Syncthing at %s lacks %d connections", at.name, missing)
 	}
 	return nil
 }
 
-// scan has the first house look for new files.
-func (s syncthing) scan(t *testing.T) {
-	must(t, s.call(http.MethodPost, s.houses[0], "db/scan?folder=files", io.Discard))
+// rescanFolder has the first house look for new files.
+func (s syncthingCluster) rescanFolder(t *testing.T) {
+	must(t, s.callAPI(http.MethodPost, s.houses[0], "db/scan?folder=files", io.Discard))
 }
 
-// await returns when so many houses have so many whole files.
-func (s syncthing) await(t *testing.T, houses, files int) {
-	soon(t, func() error {
+// waitForFiles returns when so many houses have so many whole files.
+func (s syncthingCluster) waitForFiles(t *testing.T, houses, files int) {
+	eventually(t, func() error {
 		complete := 0
 		for _, folder := range s.folders {
-			if wholeFiles(folder) >= files {
+			if countCompleteFiles(folder) >= files {
 				complete++
 			}
 		}
@@ -118,7 +118,7 @@ func (s syncthing) await(t *testing.T, houses, files int) {
 	})
 }
 
-func wholeFiles(folder string) (n int) {
+func countCompleteFiles(folder string) (n int) {
 	entries, _ := os.ReadDir(folder) // what cannot be read is not there
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {
@@ -128,10 +128,10 @@ func wholeFiles(folder string) (n int) {
 	return n
 }
 
-// writeFiles makes so many files of noise in a folder, and returns their paths.
-func writeFiles(t *testing.T, folder string, files int, size int64) (paths []string) {
+// writeRandomFiles makes so many files of noise in a folder, and returns their paths.
+func writeRandomFiles(t *testing.T, folder string, files int, size int64) (paths []string) {
 	for i := range files {
-		content, err := io.ReadAll(noise(size))
+		content, err := io.ReadAll(randomData(size))
 		must(t, err)
 		paths = append(paths, filepath.Join(folder, fmt.Sprintf("note %d.dat", i)))
 		must(t, os.WriteFile(paths[i], content, 0o644))

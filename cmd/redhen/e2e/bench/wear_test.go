@@ -8,35 +8,35 @@ import (
 	"time"
 )
 
-// TestWear: what the cards of three houses take at one small write a second; the figure is that of the busiest.
-func TestWear(t *testing.T) {
-	needs(t, "mkfs.ext4")
+// TestWear_DiskBytesPerDay: what the cards of three houses take at one small write a second; the figure is that of the busiest.
+func TestWear_DiskBytesPerDay(t *testing.T) {
+	requireTools(t, "mkfs.ext4")
 	t.Parallel()
 	const (
-		warm, writes = 20, 180
-		day          = 24 * 60 * 60
+		warmupWrites, measuredWrites = 20, 180
+		secondsPerDay                = 24 * 60 * 60
 	)
-	cards := []card{newCard(t), newCard(t), newCard(t)}
-	c := newCircle(t, cards[0].dir, cards[1].dir, cards[2].dir)
-	d := c.writer(t, c.boxes[0], "mia").at(c.boxes[0])
-	second := time.Tick(time.Second)
+	disks := []loopDisk{newLoopDisk(t), newLoopDisk(t), newLoopDisk(t)}
+	c := newCircle(t, disks[0].mountPoint, disks[1].mountPoint, disks[2].mountPoint)
+	d := c.addUserLedBy(t, c.boxes[0], "mia").clientFor(c.boxes[0])
+	tick := time.Tick(time.Second)
 	write := func(from, to int) {
 		for i := from; i < to; i++ {
-			must(t, d.putKept(fmt.Sprint("note ", i), noise(100)))
-			<-second
+			must(t, d.putDurable(fmt.Sprint("note ", i), randomData(100)))
+			<-tick
 		}
 	}
-	write(0, warm)
+	write(0, warmupWrites)
 	var before []float64
-	for _, card := range cards {
-		run(t, "sync -f %s", card.dir)
-		before = append(before, card.written(t))
+	for _, disk := range disks {
+		runCommands(t, "sync -f %s", disk.mountPoint)
+		before = append(before, disk.bytesWritten(t))
 	}
-	write(warm, warm+writes)
-	most := 0.0
-	for i, card := range cards {
-		run(t, "sync -f %s", card.dir)
-		most = max(most, card.written(t)-before[i])
+	write(warmupWrites, warmupWrites+measuredWrites)
+	maxWritten := 0.0
+	for i, disk := range disks {
+		runCommands(t, "sync -f %s", disk.mountPoint)
+		maxWritten = max(maxWritten, disk.bytesWritten(t)-before[i])
 	}
-	figure("wear", most/writes*day/1e9, "GB/day", 4096*day/1e9)
+	printMeasurement("wear", maxWritten/measuredWrites*secondsPerDay/1e9, "GB/day", 4096*secondsPerDay/1e9)
 }

@@ -13,110 +13,110 @@ import (
 	"redhen/provision/testtier"
 )
 
-// TestAnAlbumAtTwoHouses: Anna shows Ben some photos, both give a heart and comment, and her house burns.
-func TestAnAlbumAtTwoHouses(t *testing.T) { albumStory(t, false) }
+// TestAlbum_SharedAcrossTwoHouses: Anna shows Ben some photos, both give a heart and comment, and her house burns.
+func TestAlbum_SharedAcrossTwoHouses(t *testing.T) { runAlbumScenario(t, false) }
 
-// TestAnAlbumWithoutScripts is the same story in browsers that run no script.
-func TestAnAlbumWithoutScripts(t *testing.T) { albumStory(t, true) }
+// TestAlbum_WorksWithoutJavaScript is the same story in browsers that run no script.
+func TestAlbum_WorksWithoutJavaScript(t *testing.T) { runAlbumScenario(t, true) }
 
-func BenchmarkAlbum(b *testing.B) { albumStory(b, false) }
+func BenchmarkAlbum(b *testing.B) { runAlbumScenario(b, false) }
 
-func albumStory(t testing.TB, plain bool) {
-	anna, ben, mill, oak := annaAndBen(t, plain)
-	anna.open(mill.URL() + "/photos")
-	pictures := paintPosters(t, 7)
-	anna.addsPhotos(pictures[:5])
-	ben.logsIn(oak, "ben", bens)
-	ben.open(oak.URL() + "/albums")
-	ben.sees("No albums yet")
+func runAlbumScenario(t testing.TB, noJS bool) {
+	anna, ben, mill, oak := setUpTwoHouseCircle(t, noJS)
+	anna.navigate(mill.URL() + "/photos")
+	pictures := writeDemoPhotos(t, 7)
+	anna.uploadPhotos(pictures[:5])
+	ben.logIn(oak, "ben", benPassword)
+	ben.navigate(oak.URL() + "/albums")
+	ben.waitForText("No albums yet")
 
-	anna.showsAlbum(ben)
-	ben.look("albums")
-	ben.open(oak.URL() + "/")
-	ben.sees("Somebody showed you", "Belongs to Anna Brown")
-	ben.look("home-album")
+	anna.shareAlbumWith(ben)
+	ben.checkPage("albums")
+	ben.navigate(oak.URL() + "/")
+	ben.waitForText("Somebody showed you", "Belongs to Anna Brown")
+	ben.checkPage("home-album")
 	ben.tap("Summer by the sea")
-	ben.sees("With Anna Brown", "1 photo")
-	album := value[string](ben, "location.pathname")
+	ben.waitForText("With Anna Brown", "1 photo")
+	album := evalJS[string](ben, "location.pathname")
 
 	anna.tap("From my photos")
-	anna.sees("Tick those")
-	anna.look("album-mine")
-	value[bool](anna, `document.querySelectorAll(".ticks input").forEach((box) => box.click()), true`)
+	anna.waitForText("Tick those")
+	anna.checkPage("album-mine")
+	evalJS[bool](anna, `document.querySelectorAll(".ticks input").forEach((box) => box.click()), true`)
 	anna.tap("Put them in")
-	ben.sees("5 photos")
-	ben.addsPhotos(pictures[5:])
-	anna.sees("7 photos")
+	ben.waitForText("5 photos")
+	ben.uploadPhotos(pictures[5:])
+	anna.waitForText("7 photos")
 
-	anna.speaks("Write a comment", "Our hen, at last!")
-	ben.speaks("1 comment", "What a fine bird.\nDoes she lay?")
-	ben.sees("Hearts from Anna Brown and Ben Carter", "Our hen, at last!", "Does she lay?")
-	ben.look("album-talk")
-	if !plain {
-		anna.sees("Hearts from Anna Brown and Ben Carter", "Does she lay?")
+	anna.likeAndComment("Write a comment", "Our hen, at last!")
+	ben.likeAndComment("1 comment", "What a fine bird.\nDoes she lay?")
+	ben.waitForText("Hearts from Anna Brown and Ben Carter", "Our hen, at last!", "Does she lay?")
+	ben.checkPage("album-talk")
+	if !noJS {
+		anna.waitForText("Hearts from Anna Brown and Ben Carter", "Does she lay?")
 	}
-	anna.open(mill.URL() + album + "/people")
-	anna.look("album-people")
-	anna.open(mill.URL() + "/files" + strings.TrimPrefix(album, "/albums"))
-	anna.look("album-list")
-	anna.open(mill.URL() + "/circle")
-	anna.sees("Albums of Anna Brown: complete in 2 houses")
+	anna.navigate(mill.URL() + album + "/people")
+	anna.checkPage("album-people")
+	anna.navigate(mill.URL() + "/files" + strings.TrimPrefix(album, "/albums"))
+	anna.checkPage("album-list")
+	anna.navigate(mill.URL() + "/circle")
+	anna.waitForText("Albums of Anna Brown: complete in 2 houses")
 
 	t.Log("Anna's house burns")
-	anna.open("about:blank")
-	mill.burn(t)
-	ben.open(oak.URL() + album)
-	ben.sees("7 photos")
-	ben.look("album")
+	anna.navigate("about:blank")
+	mill.destroy(t)
+	ben.navigate(oak.URL() + album)
+	ben.waitForText("7 photos")
+	ben.checkPage("album")
 	for _, path := range pictures {
 		want, err := os.ReadFile(path)
-		if got := ben.fetches(oak, "/get"+strings.TrimPrefix(album, "/albums")+"/"+filepath.Base(path)); err != nil || string(got) != string(want) {
+		if got := ben.download(oak, "/get"+strings.TrimPrefix(album, "/albums")+"/"+filepath.Base(path)); err != nil || string(got) != string(want) {
 			t.Errorf("%s is not whole: %v", path, err)
 		}
 	}
-	ben.opensFirst()
-	ben.sees("Hearts from Anna Brown and Ben Carter", "2 comments")
-	ben.look("album-photo")
-	ben.reachesTheMenu()
+	ben.openFirstPhoto()
+	ben.waitForText("Hearts from Anna Brown and Ben Carter", "2 comments")
+	ben.checkPage("album-photo")
+	ben.checkPhotoMenuReachable()
 	ben.tap("2 comments")
-	ben.sees("Our hen, at last!", "Does she lay?")
+	ben.waitForText("Our hen, at last!", "Does she lay?")
 	ben.tap("Close the comments")
-	ben.comesTo("the comments close", `!document.querySelector(".talk[open]")`)
+	ben.waitForJSCondition("the comments close", `!document.querySelector(".talk[open]")`)
 }
 
-// showsAlbum makes an album of the newest photo for a friend, who is looking at their albums.
-func (p *phone) showsAlbum(friend *phone) {
+// shareAlbumWith makes an album of the newest photo for a friend, who is looking at their albums.
+func (p *phoneBrowser) shareAlbumWith(friend *phoneBrowser) {
 	p.t.Helper()
 	if p.noJS {
-		p.opensFirst()
-		p.open(value[string](p, `document.querySelector(".stage > header > a[title='Show it to somebody']").href`))
+		p.openFirstPhoto()
+		p.navigate(evalJS[string](p, `document.querySelector(".stage > header > a[title='Show it to somebody']").href`))
 	} else {
 		p.tap("Choose several")
-		value[bool](p, `document.querySelector(".shots a").click(), true`)
+		evalJS[bool](p, `document.querySelector(".shots a").click(), true`)
 		p.tap("Show it to somebody")
 	}
-	p.sees("Who sees it?", "keepers can read")
-	p.fill("title", "Summer by the sea")
+	p.waitForText("Who sees it?", "keepers can read")
+	p.fillFields("title", "Summer by the sea")
 	p.tap("Ben Carter")
-	p.look("show")
-	begun := time.Now()
-	value[bool](p, `document.querySelector("main form .act button").click(), true`)
+	p.checkPage("show")
+	start := time.Now()
+	evalJS[bool](p, `document.querySelector("main form .act button").click(), true`)
 	if friend.noJS {
-		p.sees("is made")
+		p.waitForText("is made")
 		friend.tap("Look again")
 	}
-	friend.sees("Summer by the sea")
-	testtier.Limit(p.t, "album at a friend", time.Since(begun), 2*time.Second)
-	p.sees("is made", "1 photo")
+	friend.waitForText("Summer by the sea")
+	testtier.CheckLimit(p.t, "album at a friend", time.Since(start), 2*time.Second)
+	p.waitForText("is made", "1 photo")
 }
 
-// reachesTheMenu opens the menu of a photo, sees that a finger hits each of its entries, and closes it.
-func (p *phone) reachesTheMenu() {
+// checkPhotoMenuReachable opens the menu of a photo, sees that a finger hits each of its entries, and closes it.
+func (p *phoneBrowser) checkPhotoMenuReachable() {
 	p.t.Helper()
 	p.tap("More about this photo")
-	p.sees("Download the original", "Keep it")
-	p.look("album-menu")
-	covered := value[string](p, `[...document.querySelectorAll(".about .ways > *")].filter((way) => {
+	p.waitForText("Download the original", "Keep it")
+	p.checkPage("album-menu")
+	covered := evalJS[string](p, `[...document.querySelectorAll(".about .ways > *")].filter((way) => {
 		const at = way.getBoundingClientRect();
 		return !way.contains(document.elementFromPoint(at.x + at.width / 2, at.y + at.height / 2));
 	}).map((way) => way.innerText).join(", ")`)
@@ -126,28 +126,28 @@ func (p *phone) reachesTheMenu() {
 	p.tap("More about this photo")
 }
 
-func (p *phone) opensFirst() {
+func (p *phoneBrowser) openFirstPhoto() {
 	p.t.Helper()
-	p.open(value[string](p, `document.querySelector(".shots a").href`))
+	p.navigate(evalJS[string](p, `document.querySelector(".shots a").href`))
 }
 
-// speaks gives the first photo of the page a heart and a comment.
-func (p *phone) speaks(below, text string) {
+// likeAndComment gives the first photo of the page a heart and a comment.
+func (p *phoneBrowser) likeAndComment(commentsLabel, text string) {
 	p.t.Helper()
-	p.opensFirst()
+	p.openFirstPhoto()
 	p.tap("Give it a heart")
-	p.sees(p.name + " ")
-	p.tap(below)
-	p.fill("comment", text)
+	p.waitForText(p.name + " ")
+	p.tap(commentsLabel)
+	p.fillFields("comment", text)
 	p.tap("Send")
-	p.sees(text)
+	p.waitForText(text)
 }
 
-// paintPosters writes the first photos of the demo.
-func paintPosters(t testing.TB, n int) (paths []string) {
+// writeDemoPhotos writes the first photos of the demo.
+func writeDemoPhotos(t testing.TB, n int) (paths []string) {
 	dir := t.TempDir()
-	for _, p := range poster.Album(time.Now())[:n] {
-		paths = append(paths, filepath.Join(dir, p.Name()))
+	for _, p := range poster.SampleAlbum(time.Now())[:n] {
+		paths = append(paths, filepath.Join(dir, p.FileName()))
 		if err := os.WriteFile(paths[len(paths)-1], p.JPEG(), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -155,20 +155,20 @@ func paintPosters(t testing.TB, n int) (paths []string) {
 	return paths
 }
 
-// annaAndBen has Anna and Ben make a circle on their phones; plain ones run no script.
-func annaAndBen(t testing.TB, plain bool) (anna, ben *phone, mill, oak *house) {
+// setUpTwoHouseCircle has Anna and Ben make a circle on their phones; plain ones run no script.
+func setUpTwoHouseCircle(t testing.TB, noJS bool) (anna, ben *phoneBrowser, mill, oak *testBox) {
 	dir := t.TempDir()
-	mill, oak = newHouse(t, dir, "mill"), newHouse(t, dir, "oak")
-	anna, ben = newPhone(t, "Anna", mill.HTTP), newPhone(t, "Ben", oak.HTTP)
-	for _, p := range []*phone{anna, ben} {
+	mill, oak = newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
+	anna, ben = newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "Ben", oak.HTTPAddr)
+	for _, p := range []*phoneBrowser{anna, ben} {
 		for page := range strings.FieldsSeq("hello claim home-alone invite-box ticket join joining ticket-asked joined home login") {
-			p.looked[page] = true // the first hour does
+			p.checkedPages[page] = true // the first hour does
 		}
-		if plain {
-			p.withoutJS()
+		if noJS {
+			p.disableJavaScript()
 		}
 	}
-	anna.claims(mill)
-	anna.pairs(ben, oak)
+	anna.createCircle(mill)
+	anna.pairWithFriend(ben, oak)
 	return anna, ben, mill, oak
 }

@@ -14,48 +14,48 @@ import (
 	"redhen/provision/testtier"
 )
 
-// connects gives a password to a computer, a code to a phone, and a yes to an app.
-func (p *phone) connects(base string) {
+// checkConnectPages gives a password to a computer, a code to a phone, and a yes to an app.
+func (p *phoneBrowser) checkConnectPages(base string) {
 	p.t.Helper()
 	if testtier.Night { // they are made of the same parts as those below
-		p.visits(base, "connect-computer", "/connect/computer", "Your files on your computer")
-		p.visits(base, "connect-folder", "/connect/folder", "A folder without an app")
+		p.visitAndCheckPage(base, "connect-computer", "/connect/computer", "Your files on your computer")
+		p.visitAndCheckPage(base, "connect-folder", "/connect/folder", "A folder without an app")
 	}
-	p.visits(base, "connect-calendar", "/connect/calendar", "Add an account")
+	p.visitAndCheckPage(base, "connect-calendar", "/connect/calendar", "Add an account")
 	p.tap("Make a password")
-	p.sees("My calendar", "only now", "Thunderbird")
-	p.look("connect-password")
-	p.visits(base, "connect", "/connect", "Photos from your phone")
+	p.waitForText("My calendar", "only now", "Thunderbird")
+	p.checkPage("connect-password")
+	p.visitAndCheckPage(base, "connect", "/connect", "Photos from your phone")
 	p.tap("Show the code")
-	p.sees("Let the app scan this code")
-	if !value[bool](p, `document.querySelector("a[href^='nc:']").getBoundingClientRect().bottom < innerHeight / 2`) {
+	p.waitForText("Let the app scan this code")
+	if !evalJS[bool](p, `document.querySelector("a[href^='nc:']").getBoundingClientRect().bottom < innerHeight / 2`) {
 		p.t.Error("“Open the app” is not in the upper half of a phone's screen")
 	}
-	p.look("connect-code")
-	if code := p.readCode(); !strings.HasPrefix(code, "nc://login/user:anna&password:hen-") || !strings.HasSuffix(code, "&server:"+base) {
+	p.checkPage("connect-code")
+	if code := p.scanQRCode(); !strings.HasPrefix(code, "nc://login/user:anna&password:hen-") || !strings.HasSuffix(code, "&server:"+base) {
 		p.t.Errorf("the code for the app is %q", code)
 	}
-	p.letsAnAppIn(base)
+	p.approveAppLogin(base)
 }
 
-func (p *phone) letsAnAppIn(base string) {
+func (p *phoneBrowser) approveAppLogin(base string) {
 	p.t.Helper()
-	var begun struct {
+	var flow struct {
 		Poll  struct{ Token, Endpoint string }
 		Login string
 	}
-	p.appSends(base+"/index.php/login/v2", &begun)
-	p.visits("", "app", begun.Login, "read and write your files?")
+	p.postAsApp(base+"/index.php/login/v2", &flow)
+	p.visitAndCheckPage("", "app", flow.Login, "read and write your files?")
 	p.tap("Yes, let it in")
-	p.sees("Now go back to the app")
-	p.look("app-done")
+	p.waitForText("Now go back to the app")
+	p.checkPage("app-done")
 	var got struct{ LoginName string }
-	if p.appSends(begun.Poll.Endpoint+"?token="+begun.Poll.Token, &got); got.LoginName != "anna" {
+	if p.postAsApp(flow.Poll.Endpoint+"?token="+flow.Poll.Token, &got); got.LoginName != "anna" {
 		p.t.Errorf("the app is let in as %q", got.LoginName)
 	}
 }
 
-func (p *phone) appSends(address string, answer any) {
+func (p *phoneBrowser) postAsApp(address string, response any) {
 	p.t.Helper()
 	r, err := http.NewRequestWithContext(p.t.Context(), http.MethodPost, address, nil)
 	if err != nil {
@@ -67,13 +67,13 @@ func (p *phone) appSends(address string, answer any) {
 		p.t.Fatal(err)
 	}
 	defer res.Body.Close()
-	if err := json.NewDecoder(res.Body).Decode(answer); err != nil {
+	if err := json.NewDecoder(res.Body).Decode(response); err != nil {
 		p.t.Fatalf("%s: %v", res.Status, err)
 	}
 }
 
-// appStores sends a file as the app on a phone does.
-func (p *phone) appStores(address, login, password string) {
+// uploadAsApp sends a file as the app on a phone does.
+func (p *phoneBrowser) uploadAsApp(address, login, password string) {
 	p.t.Helper()
 	r, err := http.NewRequestWithContext(p.t.Context(), http.MethodPut, address, strings.NewReader("hens"))
 	if err != nil {
@@ -90,24 +90,24 @@ func (p *phone) appStores(address, login, password string) {
 	}
 }
 
-// plans brings in a calendar and a contact, and looks at both.
-func (p *phone) plans(base string) {
+// importCalendarAndContact brings in a calendar and a contact, and looks at both.
+func (p *phoneBrowser) importCalendarAndContact(base string) {
 	p.t.Helper()
 	today := time.Now().Format("20060102")
 	export := "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:choir\nSUMMARY:Choir\nLOCATION:Village hall\nDTSTART:" + today + "T190000\nRRULE:FREQ=DAILY\nEND:VEVENT\n" +
 		"BEGIN:VEVENT\nUID:soon\nSUMMARY:Dentist\nDTSTART:soon\nEND:VEVENT\nEND:VCALENDAR\n" +
 		"BEGIN:VCARD\nVERSION:3.0\nFN:Clara Hill\nTEL;TYPE=CELL:+44 7700 900123\nEMAIL:clara@example.org\nEND:VCARD\n"
-	p.visits(base, "import", "/import", "Where do I get the file?")
-	p.do("choose the file", chromedp.SetUploadFiles("#f-export", []string{textFile(p.t, "export.ics", export)}))
+	p.visitAndCheckPage(base, "import", "/import", "Where do I get the file?")
+	p.runActions("choose the file", chromedp.SetUploadFiles("#f-export", []string{writeTextFile(p.t, "export.ics", export)}))
 	p.tap("Bring it in")
-	p.sees("1 appointment and 1 contact are here.", "Dentist")
-	p.look("imported")
-	call(p, "travel", emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Tokyo"})
-	p.open(base + "/calendar?day=" + time.Now().AddDate(0, 0, 8).Format(time.DateOnly))
-	if p.sees("Village hall"); !p.noJS {
-		p.sees("Time zone: Tokyo.")
+	p.waitForText("1 appointment and 1 contact are here.", "Dentist")
+	p.checkPage("imported")
+	callCDP(p, "travel", emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Tokyo"})
+	p.navigate(base + "/calendar?day=" + time.Now().AddDate(0, 0, 8).Format(time.DateOnly))
+	if p.waitForText("Village hall"); !p.noJS {
+		p.waitForText("Time zone: Tokyo.")
 	}
-	p.look("week")
-	call(p, "come home", emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{})
-	p.visits(base, "contacts", "/contacts", "+44 7700 900123")
+	p.checkPage("week")
+	callCDP(p, "come home", emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{})
+	p.visitAndCheckPage(base, "contacts", "/contacts", "+44 7700 900123")
 }

@@ -21,141 +21,141 @@ import (
 	"redhen/provision/qr"
 )
 
-// patience is how long a page may take to show what is waited for: machines that
+// pageTimeout is how long a page may take to show what is waited for: machines that
 // run all tests at once are slow.
-const patience = 2 * time.Minute
+const pageTimeout = 2 * time.Minute
 
-// phone is one person's phone: a browser with cookies of its own.
-type phone struct {
-	t       testing.TB
-	ctx     context.Context
-	name    string
-	noJS    bool
-	looked  map[string]bool // pages that were looked at
-	desktop bool
+// phoneBrowser is one person's phone: a browser with cookies of its own.
+type phoneBrowser struct {
+	t            testing.TB
+	ctx          context.Context
+	name         string
+	noJS         bool
+	checkedPages map[string]bool // pages that were looked at
+	desktop      bool
 }
 
-// newPhone puts a phone of 390×844 into somebody's hand: a Chromium of its own. home is
+// newPhoneBrowser puts a phone of 390×844 into somebody's hand: a Chromium of its own. home is
 // the address to which every name leads, as redhen.local does in a house; empty for none.
-func newPhone(t testing.TB, name, home string) *phone {
+func newPhoneBrowser(t testing.TB, name, boxAddr string) *phoneBrowser {
 	t.Helper()
 	rules := "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"
-	if home != "" {
-		rules = "MAP * " + home + ", EXCLUDE 127.0.0.1"
+	if boxAddr != "" {
+		rules = "MAP * " + boxAddr + ", EXCLUDE 127.0.0.1"
 	}
 	ctx := chromium.Start(t, chromedp.Flag("host-resolver-rules", rules))
-	p := &phone{t: t, ctx: ctx, name: name, looked: map[string]bool{}}
-	p.screen(false)
+	p := &phoneBrowser{t: t, ctx: ctx, name: name, checkedPages: map[string]bool{}}
+	p.setDesktopMode(false)
 	return p
 }
 
-// slow gives the phone the processor of an old one.
-func (p *phone) slow() {
-	call(p, "slow processor", emulation.SetCPUThrottlingRate, emulation.SetCPUThrottlingRateParams{Rate: 4})
+// throttleCPU gives the phone the processor of an old one.
+func (p *phoneBrowser) throttleCPU() {
+	callCDP(p, "slow processor", emulation.SetCPUThrottlingRate, emulation.SetCPUThrottlingRateParams{Rate: 4})
 }
 
-// withoutJS switches the scripts of pages off.
-func (p *phone) withoutJS() {
+// disableJavaScript switches the scripts of pages off.
+func (p *phoneBrowser) disableJavaScript() {
 	p.noJS = true
-	p.scripts(false)
+	p.setScriptsEnabled(false)
 }
 
-func (p *phone) scripts(on bool) {
+func (p *phoneBrowser) setScriptsEnabled(on bool) {
 	p.t.Helper()
-	call(p, "scripts", emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: !on})
+	callCDP(p, "scripts", emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: !on})
 }
 
-// screen makes the screen that of a desktop, or of a phone.
-func (p *phone) screen(desktop bool) {
+// setDesktopMode makes the screen that of a desktop, or of a phone.
+func (p *phoneBrowser) setDesktopMode(desktop bool) {
 	p.t.Helper()
 	p.desktop = desktop
-	p.size(desktop, screenHeight(desktop))
+	p.setViewport(desktop, viewportHeight(desktop))
 }
 
-func screenHeight(desktop bool) int64 { return map[bool]int64{true: 800, false: 844}[desktop] }
+func viewportHeight(desktop bool) int64 { return map[bool]int64{true: 800, false: 844}[desktop] }
 
-// size gives the screen a height; pictures of whole pages need a high one.
-func (p *phone) size(desktop bool, height int64) {
+// setViewport gives the screen a height; pictures of whole pages need a high one.
+func (p *phoneBrowser) setViewport(desktop bool, height int64) {
 	p.t.Helper()
 	if desktop {
-		p.do("screen", chromedp.EmulateViewport(1280, height))
+		p.runActions("screen", chromedp.EmulateViewport(1280, height))
 		return
 	}
-	p.do("screen", chromedp.EmulateViewport(390, height, chromedp.EmulateScale(2), chromedp.EmulateMobile, chromedp.EmulateTouch, chromedp.EmulatePortrait))
+	p.runActions("screen", chromedp.EmulateViewport(390, height, chromedp.EmulateScale(2), chromedp.EmulateMobile, chromedp.EmulateTouch, chromedp.EmulatePortrait))
 }
 
-// dark chooses the colours.
-func (p *phone) dark(on bool) {
+// setDarkMode chooses the colours.
+func (p *phoneBrowser) setDarkMode(on bool) {
 	p.t.Helper()
-	value := map[bool]string{true: "dark", false: "light"}[on]
-	call(p, "colours", emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
-		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: value}, {Name: "prefers-reduced-motion", Value: "reduce"}}})
+	scheme := map[bool]string{true: "dark", false: "light"}[on]
+	callCDP(p, "colours", emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}, {Name: "prefers-reduced-motion", Value: "reduce"}}})
 }
 
-// do carries steps out, and keeps a picture when one does not succeed.
-func (p *phone) do(what string, steps ...chromedp.Action[chromedp.Void]) {
+// runActions carries steps out, and keeps a picture when one does not succeed.
+func (p *phoneBrowser) runActions(what string, steps ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, patience)
-	defer end()
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
-		p.fail(fmt.Sprintf("%s: %v", what, err))
+		p.failWithPage(fmt.Sprintf("%s: %v", what, err))
 	}
 }
 
-// fail ends the test with what the page shows.
-func (p *phone) fail(what string) {
+// failWithPage ends the test with what the page shows.
+func (p *phoneBrowser) failWithPage(what string) {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, patience)
-	defer end()
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
 	text, _ := chromedp.Run(ctx, chromedp.Evaluate[string]("location.href+'\\n'+document.body.innerText"))
 	if png, err := chromedp.Run(ctx, chromedp.FullScreenshot(100)); err == nil {
-		p.keep("failed-"+strings.ReplaceAll(p.t.Name(), "/", "-"), png)
+		p.writeScreenshotFile("failed-"+strings.ReplaceAll(p.t.Name(), "/", "-"), png)
 	}
 	p.t.Fatalf("%s's phone: %s\nthe page ends:\n%s", p.name, what, boxproc.LastLines(text, 25))
 }
 
-// keep writes a picture to out/screens.
-func (p *phone) keep(name string, png []byte) {
+// writeScreenshotFile writes a picture to out/screens.
+func (p *phoneBrowser) writeScreenshotFile(name string, png []byte) {
 	p.t.Helper()
-	if err := os.MkdirAll(screens, 0o755); err != nil {
+	if err := os.MkdirAll(screenshotDir, 0o755); err != nil {
 		p.t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(screens, name+".png"), png, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(screenshotDir, name+".png"), png, 0o644); err != nil {
 		p.t.Fatal(err)
 	}
 }
 
-func (p *phone) open(url string) {
+func (p *phoneBrowser) navigate(url string) {
 	p.t.Helper()
-	p.do("open "+url, chromedp.Navigate(url))
+	p.runActions("open "+url, chromedp.Navigate(url))
 }
 
-// fill types into the fields of these names, given as pairs of name and text.
-func (p *phone) fill(pairs ...string) {
+// fillFields types into the fields of these names, given as pairs of name and text.
+func (p *phoneBrowser) fillFields(pairs ...string) {
 	p.t.Helper()
 	for i := 0; i+1 < len(pairs); i += 2 {
 		field := "main [name=" + strconv.Quote(pairs[i]) + "]"
-		p.do("fill in "+pairs[i], chromedp.Focus(field, chromedp.NodeVisible))
-		value[bool](p, "document.activeElement.select(), true") // what is typed takes its place
-		p.do("fill in "+pairs[i], chromedp.SendKeys(field, pairs[i+1]))
+		p.runActions("fill in "+pairs[i], chromedp.Focus(field, chromedp.NodeVisible))
+		evalJS[bool](p, "document.activeElement.select(), true") // what is typed takes its place
+		p.runActions("fill in "+pairs[i], chromedp.SendKeys(field, pairs[i+1]))
 	}
 }
 
 // tap touches the link or button with this text; it need not be in sight.
-func (p *phone) tap(text string) {
+func (p *phoneBrowser) tap(text string) {
 	p.t.Helper()
 	quoted := strconv.Quote(text)
 	path := "//main//*[self::a or self::button or self::summary or self::label][contains(normalize-space(.), " + quoted + ") or contains(@aria-label, " + quoted + ")]"
-	p.do("find “"+text+"”", chromedp.ScrollIntoView(path, chromedp.NodeVisible))
+	p.runActions("find “"+text+"”", chromedp.ScrollIntoView(path, chromedp.NodeVisible))
 	// A person moves what they tap out from under the bar at the bottom.
-	value[bool](p, "document.evaluate("+strconv.Quote(path)+", document, null, 9).singleNodeValue?.scrollIntoView({block: 'center', behavior: 'instant'}), true")
-	p.do("tap “"+text+"”", chromedp.Click(path, chromedp.NodeVisible))
+	evalJS[bool](p, "document.evaluate("+strconv.Quote(path)+", document, null, 9).singleNodeValue?.scrollIntoView({block: 'center', behavior: 'instant'}), true")
+	p.runActions("tap “"+text+"”", chromedp.Click(path, chromedp.NodeVisible))
 }
 
-// text is what the page shows.
-func (p *phone) text() string {
-	ctx, end := context.WithTimeout(p.ctx, patience)
-	defer end()
+// pageText is what the page shows.
+func (p *phoneBrowser) pageText() string {
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
 	text, err := chromedp.Run(ctx, chromedp.Evaluate[string]("document.body ? document.body.innerText : ''"))
 	if err != nil {
 		return "" // between two pages
@@ -163,15 +163,15 @@ func (p *phone) text() string {
 	return text
 }
 
-// shows tells whether the page shows a text now.
-func (p *phone) shows(text string) bool { return strings.Contains(p.text(), text) }
+// hasText tells whether the page shows a text now.
+func (p *phoneBrowser) hasText(text string) bool { return strings.Contains(p.pageText(), text) }
 
-// sees waits until the page shows all of these texts.
-func (p *phone) sees(wants ...string) {
+// waitForText waits until the page shows all of these texts.
+func (p *phoneBrowser) waitForText(wants ...string) {
 	p.t.Helper()
-	looked := time.Now()
-	for end := looked.Add(patience); ; time.Sleep(50 * time.Millisecond) {
-		text, missing := p.text(), ""
+	lastRefresh := time.Now()
+	for deadline := lastRefresh.Add(pageTimeout); ; time.Sleep(50 * time.Millisecond) {
+		text, missing := p.pageText(), ""
 		for _, want := range wants {
 			if !strings.Contains(text, want) {
 				missing = want
@@ -180,43 +180,43 @@ func (p *phone) sees(wants ...string) {
 		if missing == "" {
 			return
 		}
-		if time.Now().After(end) {
-			p.fail(fmt.Sprintf("waits for %q", missing))
+		if time.Now().After(deadline) {
+			p.failWithPage(fmt.Sprintf("waits for %q", missing))
 		}
 		// A person looks again when they heard from their friend, not while a page is on its way.
-		if p.noJS && time.Since(looked) > 2*time.Second && strings.Contains(text, "Look again") {
+		if p.noJS && time.Since(lastRefresh) > 2*time.Second && strings.Contains(text, "Look again") {
 			p.tap("Look again")
-			looked = time.Now()
+			lastRefresh = time.Now()
 		}
 	}
 }
 
-// value evaluates an expression in the page.
-func value[T any](p *phone, expression string) T {
+// evalJS evaluates an expression in the page.
+func evalJS[T any](p *phoneBrowser, expression string) T {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, patience)
-	defer end()
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
 	v, err := chromedp.Run(ctx, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 	if err != nil {
-		p.fail(fmt.Sprintf("%.200s: %v", expression, err))
+		p.failWithPage(fmt.Sprintf("%.200s: %v", expression, err))
 	}
 	return v
 }
 
-// readCode decodes the QR code that the screen shows, from a picture of the screen.
-func (p *phone) readCode() string {
+// scanQRCode decodes the QR code that the screen shows, from a picture of the screen.
+func (p *phoneBrowser) scanQRCode() string {
 	p.t.Helper()
-	p.do("look at the code", chromedp.ScrollIntoView("figure.qr"))
-	ctx, end := context.WithTimeout(p.ctx, patience)
-	defer end()
+	p.runActions("look at the code", chromedp.ScrollIntoView("figure.qr"))
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
 	png, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())
 	if err != nil {
-		p.fail("take a picture: " + err.Error())
+		p.failWithPage("take a picture: " + err.Error())
 	}
 	text, err := qr.Decode(bytes.NewReader(png))
 	if err != nil {
-		p.keep("failed-code", png)
-		p.fail("read the code: " + err.Error())
+		p.writeScreenshotFile("failed-code", png)
+		p.failWithPage("read the code: " + err.Error())
 	}
 	return text
 }

@@ -17,8 +17,8 @@ func chooseFiles(files []string) chromedp.Action[chromedp.Void] {
 	return chromedp.SetUploadFiles("form.upload input[type=file]", files, chromedp.NodeReady)
 }
 
-// fetch gets an address with the cookies that the browser in ctx has.
-func fetch(ctx context.Context, url string) ([]byte, error) {
+// fetchWithCookies gets an address with the cookies that the browser in ctx has.
+func fetchWithCookies(ctx context.Context, url string) ([]byte, error) {
 	cookies, err := chromedp.Call(ctx, network.GetCookies, network.GetCookiesParams{URLs: []string{url}})
 	if err != nil {
 		return nil, err
@@ -30,13 +30,13 @@ func fetch(ctx context.Context, url string) ([]byte, error) {
 	for _, c := range cookies.Cookies {
 		r.AddCookie(&http.Cookie{Name: c.Name, Value: c.Value})
 	}
-	answer, err := http.DefaultClient.Do(r)
+	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s", answer.Status)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s", resp.Status)
 	}
-	return io.ReadAll(answer.Body)
+	return io.ReadAll(resp.Body)
 }

@@ -11,115 +11,115 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// TestKeepersChange is the story of three keepers and one phone that goes round. Anna forgets her
+// TestKeepers_PasswordResetHandoverAndInheritance is the story of three keepers and one phone that goes round. Anna forgets her
 // password and Clara's house burns: it is declared gone all the same. Then Ben's box goes to Dora,
 // and Clara asks for Anna's too early.
-func TestKeepersChange(t *testing.T) {
-	const annasNew, doras = "a new nest of straw", "dew on the barn door"
-	mill, oak, hill := threeKeepers(t)
-	p := newPhone(t, "everybody", "")
+func TestKeepers_PasswordResetHandoverAndInheritance(t *testing.T) {
+	const annaNewPassword, doraPassword = "a new nest of straw", "dew on the barn door"
+	mill, oak, hill := setUpThreeKeepers(t)
+	p := newPhoneBrowser(t, "everybody", "")
 
-	p.is("ben", bens, oak)
-	p.sees("Backed up in 3 houses.")
-	p.open(oak.URL() + "/circle/help?who=anna")
-	p.sees("a keeper other than you")
-	p.fill("password", bens)
+	p.switchUser("ben", benPassword, oak)
+	p.waitForText("Backed up in 3 houses.")
+	p.navigate(oak.URL() + "/circle/help?who=anna")
+	p.waitForText("a keeper other than you")
+	p.fillFields("password", benPassword)
 	p.tap("Make the link")
-	p.sees("It works once")
-	link := p.readCode()
-	p.forgets()
-	p.open(link)
-	p.fill("password", annasNew)
+	p.waitForText("It works once")
+	link := p.scanQRCode()
+	p.clearCookies()
+	p.navigate(link)
+	p.fillFields("password", annaNewPassword)
 	p.tap("Change it")
-	p.sees("Since your new password you cannot sign.", "go to Mill Lane")
-	p.look("keepers-home")
+	p.waitForText("Since your new password you cannot sign.", "go to Mill Lane")
+	p.checkPage("keepers-home")
 
-	hill.burn(t)
-	p.is("ben", bens, oak)
-	p.saysGone(oak, bens, "Call Anna Brown")
-	p.sees("One more keeper")
-	p.is("anna", annasNew, mill)
-	p.open(mill.URL() + "/circle/gone?box=Hill+Top")
-	p.sees("You cannot sign since your new password")
-	p.look("keepers-gone")
+	hill.destroy(t)
+	p.switchUser("ben", benPassword, oak)
+	p.declareHillTopLost(oak, benPassword, "Call Anna Brown")
+	p.waitForText("One more keeper")
+	p.switchUser("anna", annaNewPassword, mill)
+	p.navigate(mill.URL() + "/circle/gone?box=Hill+Top")
+	p.waitForText("You cannot sign since your new password")
+	p.checkPage("keepers-gone")
 	p.tap("Get your word back")
-	p.sees("open a terminal on the computer", "sudo redhen keeper code")
-	p.look("keepers-word")
+	p.waitForText("open a terminal on the computer", "sudo redhen keeper code")
+	p.checkPage("keepers-word")
 	p.tap("Is there another way?")
-	p.look("keepers-word-blind")
-	p.fill("code", mill.keeperCode(t), "password", annasNew)
+	p.checkPage("keepers-word-blind")
+	p.fillFields("code", mill.readKeeperCode(t), "password", annaNewPassword)
 	p.tap("Ask for my word")
-	p.sees("Call Clara Dale")
-	p.answers("clara", claras, oak, "keepers-confirm", "Yes, it is Anna Brown", "counts again")
-	p.is("anna", annasNew, mill)
-	p.saysGone(mill, annasNew, "Your word is enough.")
-	p.sees("is out of the circle")
+	p.waitForText("Call Clara Dale")
+	p.confirmPendingRequest("clara", claraPassword, oak, "keepers-confirm", "Yes, it is Anna Brown", "counts again")
+	p.switchUser("anna", annaNewPassword, mill)
+	p.declareHillTopLost(mill, annaNewPassword, "Your word is enough.")
+	p.waitForText("is out of the circle")
 
-	p.is("ben", bens, oak)
-	invitation := p.invites("Dora")
-	p.forgets()
-	p.open(invitation)
-	p.fill("person", "Dora", "password", doras)
+	p.switchUser("ben", benPassword, oak)
+	invitation := p.inviteUser("Dora")
+	p.clearCookies()
+	p.navigate(invitation)
+	p.fillFields("person", "Dora", "password", doraPassword)
 	p.tap("Begin")
-	p.sees("Welcome, Dora")
-	p.is("ben", bens, oak)
-	p.open(oak.URL() + "/box")
+	p.waitForText("Welcome, Dora")
+	p.switchUser("ben", benPassword, oak)
+	p.navigate(oak.URL() + "/box")
 	p.tap("Hand it on")
-	p.sees("Who keeps it from now on?")
-	p.look("keepers-hand")
-	value[bool](p, `document.querySelector("[name=taker]").value = "dora", true`)
-	p.fill("password", bens)
+	p.waitForText("Who keeps it from now on?")
+	p.checkPage("keepers-hand")
+	evalJS[bool](p, `document.querySelector("[name=taker]").value = "dora", true`)
+	p.fillFields("password", benPassword)
 	p.tap("Hand it on")
-	p.sees("Now Dora is asked")
-	p.look("keepers")
-	p.answers("dora", doras, mill, "keepers-take", "Yes, I keep it", "You keep Oak Street now.")
-	p.is("dora", doras, oak)
-	p.open(oak.URL() + "/box")
-	p.sees("Hand it on")
+	p.waitForText("Now Dora is asked")
+	p.checkPage("keepers")
+	p.confirmPendingRequest("dora", doraPassword, mill, "keepers-take", "Yes, I keep it", "You keep Oak Street now.")
+	p.switchUser("dora", doraPassword, oak)
+	p.navigate(oak.URL() + "/box")
+	p.waitForText("Hand it on")
 
-	p.is("clara", claras, oak)
-	p.open(oak.URL() + "/keepers")
+	p.switchUser("clara", claraPassword, oak)
+	p.navigate(oak.URL() + "/keepers")
 	p.tap("After a death")
-	p.sees("Has Anna Brown died?")
-	p.look("keepers-inherit")
-	p.fill("password", claras)
+	p.waitForText("Has Anna Brown died?")
+	p.checkPage("keepers-inherit")
+	p.fillFields("password", claraPassword)
 	p.tap("I am the heir")
-	p.sees("It waits for Dora.")
-	p.answers("dora", doras, oak, "keepers-died", "Yes, that is so", "It comes to pass by itself on")
-	p.is("anna", annasNew, mill)
-	p.sees("the box stays yours")
-	p.look("keepers-alive")
+	p.waitForText("It waits for Dora.")
+	p.confirmPendingRequest("dora", doraPassword, oak, "keepers-died", "Yes, that is so", "It comes to pass by itself on")
+	p.switchUser("anna", annaNewPassword, mill)
+	p.waitForText("the box stays yours")
+	p.checkPage("keepers-alive")
 }
 
-// threeKeepers makes a circle by the local doors.
-func threeKeepers(t testing.TB) (mill, oak, hill *house) {
+// setUpThreeKeepers makes a circle by the local doors.
+func setUpThreeKeepers(t testing.TB) (mill, oak, hill *testBox) {
 	t.Helper()
 	dir := t.TempDir()
-	mill, oak, hill = newHouse(t, dir, "mill"), newHouse(t, dir, "oak"), newHouse(t, dir, "hill")
+	mill, oak, hill = newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak"), newTestBox(t, dir, "hill")
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	must(mill.Found(t.Context(), api.Found{Circle: "Riverside", House: "Mill Lane", Box: "Mill Lane", Keeper: api.Keeper{Login: "anna", FullName: "Anna Brown", Password: annas}}))
-	for h, j := range map[*house]api.Join{
-		oak:  {House: "Oak Street", Keeper: api.Keeper{Login: "ben", FullName: "Ben Carter", Password: bens}},
-		hill: {House: "Hill Top", Keeper: api.Keeper{Login: "clara", FullName: "Clara Dale", Password: claras}},
+	must(mill.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "Mill Lane", Keeper: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
+	for h, j := range map[*testBox]api.JoinRequest{
+		oak:  {House: "Oak Street", Keeper: api.KeeperCredentials{Login: "ben", FullName: "Ben Carter", Password: benPassword}},
+		hill: {House: "Hill Top", Keeper: api.KeeperCredentials{Login: "clara", FullName: "Clara Dale", Password: claraPassword}},
 	} {
-		ticket, err := mill.InviteBox(t.Context(), api.BoxInvite{Waived: true})
+		ticket, err := mill.InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
 		must(err)
 		j.Ticket, j.Box = ticket.Text, j.House
-		must(h.Join(t.Context(), j, func(api.Step) {}))
+		must(h.JoinCircle(t.Context(), j, func(api.JoinProgress) {}))
 	}
 	return mill, oak, hill
 }
 
-// keeperCode is what somebody reads who asks for it in a terminal at the box.
-func (h *house) keeperCode(t testing.TB) string {
+// readKeeperCode is what somebody reads who asks for it in a terminal at the box.
+func (h *testBox) readKeeperCode(t testing.TB) string {
 	t.Helper()
-	var shown api.KeeperCode
-	out, err := boxproc.Command(t.Context(), os.Getenv(boxproc.ProgramVariable), h.Dir, "", "keeper", "code")
+	var shown api.PresenceCode
+	out, err := boxproc.RunCommand(t.Context(), os.Getenv(boxproc.ProgramEnvVar), h.StateDir, "", "keeper", "code")
 	if err == nil {
 		err = json.Unmarshal(out, &shown)
 	}
@@ -129,33 +129,33 @@ func (h *house) keeperCode(t testing.TB) string {
 	return shown.Code
 }
 
-// is hands the phone to somebody, who logs in at a house.
-func (p *phone) is(login, password string, at *house) {
+// switchUser hands the phone to somebody, who logs in at a house.
+func (p *phoneBrowser) switchUser(login, password string, at *testBox) {
 	p.t.Helper()
-	p.forgets()
-	p.open(at.URL() + "/login")
-	p.fill("login", login, "password", password)
+	p.clearCookies()
+	p.navigate(at.URL() + "/login")
+	p.fillFields("login", login, "password", password)
 	p.tap("Log in")
-	p.sees("Files")
+	p.waitForText("Files")
 }
 
-// answers has somebody say yes to the question on their first page.
-func (p *phone) answers(login, password string, at *house, page, yes, then string) {
+// confirmPendingRequest has somebody say yes to the question on their first page.
+func (p *phoneBrowser) confirmPendingRequest(login, password string, at *testBox, page, confirmLabel, wantText string) {
 	p.t.Helper()
-	p.is(login, password, at)
-	p.sees("It waits for your answer.")
+	p.switchUser(login, password, at)
+	p.waitForText("It waits for your answer.")
 	p.tap("Answer")
-	p.sees(yes)
-	p.look(page)
-	p.fill("password", password)
-	p.tap(yes)
-	p.sees(then)
+	p.waitForText(confirmLabel)
+	p.checkPage(page)
+	p.fillFields("password", password)
+	p.tap(confirmLabel)
+	p.waitForText(wantText)
 }
 
-func (p *phone) saysGone(at *house, password, signs string) {
+func (p *phoneBrowser) declareHillTopLost(at *testBox, password, wantText string) {
 	p.t.Helper()
-	p.open(at.URL() + "/circle/gone?box=Hill+Top")
-	p.sees(signs)
-	p.fill("confirm", "Hill Top", "password", password)
+	p.navigate(at.URL() + "/circle/gone?box=Hill+Top")
+	p.waitForText(wantText)
+	p.fillFields("confirm", "Hill Top", "password", password)
 	p.tap("It is gone for good")
 }

@@ -11,9 +11,9 @@ import (
 
 // Where the tests of this folder find and leave things that are built.
 const (
-	outDir  = "../../../../out"
-	screens = outDir + "/screens"
-	axePath = outDir + "/node/node_modules/axe-core/axe.min.js"
+	outDir        = "../../../../out"
+	screenshotDir = outDir + "/screens"
+	axePath       = outDir + "/node/node_modules/axe-core/axe.min.js"
 )
 
-func TestMain(m *testing.M) { os.Exit(boxproc.WithProgram(m.Run)) }
+func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithProgram(m.Run)) }

@@ -28,27 +28,27 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// oneHouse is a circle of one box whose records are in memory.
-type oneHouse struct {
+// memoryCircle is a circle of one box whose records are in memory.
+type memoryCircle struct {
 	key ident.Key
 
 	mu      sync.Mutex // guards what follows
-	machine circlestate.Machine
+	machine circlestate.StateMachine
 	state   *kv.Layer
 	index   uint64
 }
 
-func (h *oneHouse) Directory(fn func(circlestate.View) error) error {
+func (h *memoryCircle) ViewCircleState(fn func(circlestate.View) error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return fn(h.machine.View(h.state))
 }
 
-func (h *oneHouse) command(c circlestate.Command) error {
+func (h *memoryCircle) applyCommand(c circlestate.Command) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.index++
-	c.ID[0], c.By, c.Time = byte(h.index), h.key.BoxID(), time.Now().UnixMilli()
+	c.ID[0], c.Proposer, c.Time = byte(h.index), h.key.BoxID(), time.Now().UnixMilli()
 	out, err := h.machine.Apply(h.state, h.index, c)
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("refused: %s", out.Code)
@@ -56,96 +56,96 @@ func (h *oneHouse) command(c circlestate.Command) error {
 	return err
 }
 
-func (h *oneHouse) AddPasskey(_ context.Context, add circlestate.AddPasskey) error {
-	return h.command(circlestate.Command{AddPasskey: &add})
+func (h *memoryCircle) AddPasskey(_ context.Context, add circlestate.AddPasskey) error {
+	return h.applyCommand(circlestate.Command{AddPasskey: &add})
 }
 
-func (h *oneHouse) RemovePasskey(_ context.Context, id ident.AccountID, key []byte) error {
-	return h.command(circlestate.Command{RemovePasskey: &circlestate.RemovePasskey{Account: id, ID: key}})
+func (h *memoryCircle) RemovePasskey(_ context.Context, id ident.AccountID, key []byte) error {
+	return h.applyCommand(circlestate.Command{RemovePasskey: &circlestate.RemovePasskey{Account: id, ID: key}})
 }
 
-func (h *oneHouse) Account(login string) (acc circlestate.Account, err error) {
-	err = h.Directory(func(v circlestate.View) error { acc, _ = v.AccountByName(login); return nil })
+func (h *memoryCircle) Account(login string) (acc circlestate.Account, err error) {
+	err = h.ViewCircleState(func(v circlestate.View) error { acc, _ = v.AccountByName(login); return nil })
 	return acc, err
 }
 
-// found begins the circle with its keeper, mia.
-func (h *oneHouse) found(t testing.TB) (*account.Accounts, circlestate.Account) {
+// createCircle begins the circle with its keeper, mia.
+func (h *memoryCircle) createCircle(t testing.TB) (*account.Authenticator, circlestate.Account) {
 	t.Helper()
-	hasher := account.NewHasher(account.Cost{Passes: 1, Memory: 64})
+	hasher := account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})
 	mia, err := hasher.NewKeeperAccount(t.Context(), "mia", "Mia", "three brown hens")
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = h.command(circlestate.Command{Found: &circlestate.Found{Account: mia, Change: roster.NewFound(roster.FoundBody{
+	err = h.applyCommand(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: mia, Change: roster.NewCreateCircle(roster.CreateCircleBody{
 		CircleName: "Hens", Box: h.key.BoxID(), BoxName: "mill", House: ident.NewHouseID(), HouseName: "Mill Lane",
 		Keeper: mia.ID, KeeperKey: mia.KeeperKey,
 	}, h.key)}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	accounts, err := account.New(account.Config{Key: h.key, Directory: h, Hasher: hasher})
+	accounts, err := account.New(account.Config{Key: h.key, CircleState: h, Hasher: hasher})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return accounts, mia
 }
 
-// serve opens the door to passkeys at https://localhost, and /mia, which logs mia in.
-func (h *oneHouse) serve(t testing.TB) *httptest.Server {
+// startServer opens the door to passkeys at https://localhost, and /mia, which logs mia in.
+func (h *memoryCircle) startServer(t testing.TB) *httptest.Server {
 	t.Helper()
-	accounts, mia := h.found(t)
+	accounts, mia := h.createCircle(t)
 	mux := http.NewServeMux()
 	site := httptest.NewTLSServer(mux)
 	t.Cleanup(site.Close)
 	site.URL = strings.Replace(site.URL, "127.0.0.1", "localhost", 1)
-	door, err := passkey.New(passkey.Config{Circle: h, Sessions: accounts, Keys: accounts.Passkeys(), Logger: slog.New(slog.DiscardHandler),
-		Party: func() (account.Party, bool) {
-			return account.Party{Name: "localhost", Circle: "Hens", Origins: []string{site.URL}}, true
+	handler, err := passkey.New(passkey.Config{Circle: h, Sessions: accounts, Passkeys: accounts.NewPasskeyAuthenticator(), Logger: slog.New(slog.DiscardHandler),
+		RelyingParty: func() (account.RelyingParty, bool) {
+			return account.RelyingParty{Domain: "localhost", DisplayName: "Hens", Origins: []string{site.URL}}, true
 		}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	mux.Handle("/passkey", door)
-	mux.Handle("/passkey/", door)
+	mux.Handle("/passkey", handler)
+	mux.Handle("/passkey/", handler)
 	mux.HandleFunc("/mia", func(w http.ResponseWriter, _ *http.Request) {
-		token, _, err := accounts.Issue(mia.ID)
+		token, _, err := accounts.IssueSession(mia.ID)
 		if err == nil {
-			token, _, err = accounts.Bind(token, "localhost")
+			token, _, err = accounts.BindSessionToHost(token, "localhost")
 		}
 		http.SetCookie(w, &http.Cookie{Name: "redhen_session", Value: token, Path: "/"})
 		fmt.Fprint(w, "<p id=in>", err)
 	})
 	mux.HandleFunc("/who", func(w http.ResponseWriter, r *http.Request) {
 		c, _ := r.Cookie("redhen_session") // none is nobody's
-		s, err := accounts.Verify(c.Value)
-		fmt.Fprint(w, "<p id=who>", s.Name, err)
+		s, err := accounts.VerifySession(c.Value)
+		fmt.Fprint(w, "<p id=who>", s.LoginName, err)
 	})
 	return site
 }
 
-// withoutJSON makes a browser one of before 2024: it knows passkeys, and translates nothing.
-const withoutJSON = `delete PublicKeyCredential.parseCreationOptionsFromJSON;
+// removeWebAuthnJSONScript makes a browser one of before 2024: it knows passkeys, and translates nothing.
+const removeWebAuthnJSONScript = `delete PublicKeyCredential.parseCreationOptionsFromJSON;
 delete PublicKeyCredential.parseRequestOptionsFromJSON;
 delete PublicKeyCredential.prototype.toJSON;`
 
-// TestPasskeysInOlderBrowsers: a passkey is made and logs in, also where the browser does not
+// TestPasskeys_WorkWithoutWebAuthnJSONMethods: a passkey is made and logs in, also where the browser does not
 // translate what the box asks; one that knows no passkeys says so at once.
-func TestPasskeysInOlderBrowsers(t *testing.T) {
+func TestPasskeys_WorkWithoutWebAuthnJSONMethods(t *testing.T) {
 	key, err := ident.NewKey(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &oneHouse{key: key, state: kv.NewLayer(kv.Empty{})}
-	site := h.serve(t)
+	h := &memoryCircle{key: key, state: kv.NewLayer(kv.EmptyReader{})}
+	site := h.startServer(t)
 	sum := sha256.Sum256(site.Certificate().RawSubjectPublicKeyInfo)
-	life := chromium.Start(t, chromedp.Flag("ignore-certificate-errors-spki-list", base64.StdEncoding.EncodeToString(sum[:])))
-	ctx, end := context.WithTimeout(life, patience)
-	defer end()
+	browserCtx := chromium.Start(t, chromedp.Flag("ignore-certificate-errors-spki-list", base64.StdEncoding.EncodeToString(sum[:])))
+	ctx, cancel := context.WithTimeout(browserCtx, pageTimeout)
+	defer cancel()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
-			text, _ := chromedp.Run(life, chromedp.Evaluate[string]("location.href + document.body.innerText"))
+			text, _ := chromedp.Run(browserCtx, chromedp.Evaluate[string]("location.href + document.body.innerText"))
 			t.Fatalf("%v: %s", err, text)
 		}
 	}
@@ -156,7 +156,7 @@ func TestPasskeysInOlderBrowsers(t *testing.T) {
 		HasResidentKey: true, HasUserVerification: true, IsUserVerified: true, AutomaticPresenceSimulation: true,
 	}})
 	must(err)
-	_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: withoutJSON})
+	_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: removeWebAuthnJSONScript})
 	must(err)
 	must(chromedp.Do(ctx, chromedp.Navigate(site.URL+"/mia"), chromedp.WaitVisible("#in"), chromedp.Navigate(site.URL+"/passkey"),
 		chromedp.SendKeys("#name", "Mia's old phone"), chromedp.Click("#register button"), chromedp.WaitVisible("li form")))

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestThirtyPhotosWithoutScripts is the same in a browser that runs no script.
-func TestThirtyPhotosWithoutScripts(t *testing.T) {
-	withPhotos(t, true)
+// TestPhotos_WorkWithoutJavaScript is the same in a browser that runs no script.
+func TestPhotos_WorkWithoutJavaScript(t *testing.T) {
+	runPhotosScenario(t, true)
 }

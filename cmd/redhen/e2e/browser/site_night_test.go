@@ -19,147 +19,147 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestASiteAtTwoHouses: Anna makes a site on her phone, gives it a picture, and brings others from her desk. All of it is at IP addresses.
-func TestASiteAtTwoHouses(t *testing.T) { siteStory(t, false) }
+// TestSite_PublishedAtTwoHouses: Anna makes a site on her phone, gives it a picture, and brings others from her desk. All of it is at IP addresses.
+func TestSite_PublishedAtTwoHouses(t *testing.T) { runSiteScenario(t, false) }
 
-// TestASiteWithoutScripts is the same story in browsers that run no script.
-func TestASiteWithoutScripts(t *testing.T) { siteStory(t, true) }
+// TestSite_WorksWithoutJavaScript is the same story in browsers that run no script.
+func TestSite_WorksWithoutJavaScript(t *testing.T) { runSiteScenario(t, true) }
 
-func BenchmarkSite(b *testing.B) { siteStory(b, false) }
+func BenchmarkSite(b *testing.B) { runSiteScenario(b, false) }
 
-func siteStory(t testing.TB, plain bool) {
-	anna, ben, mill, oak := annaAndBen(t, plain)
-	ben.logsIn(oak, "ben", bens)
-	anna.putsUpASite(mill, ben, oak)
-	anna.addsAPicture(mill, oak)
-	if !plain {
-		anna.losesNoText(mill)
+func runSiteScenario(t testing.TB, noJS bool) {
+	anna, ben, mill, oak := setUpTwoHouseCircle(t, noJS)
+	ben.logIn(oak, "ben", benPassword)
+	anna.createAndPublishSite(mill, ben, oak)
+	anna.addPictureToSite(mill, oak)
+	if !noJS {
+		anna.checkEditorKeepsText(mill)
 	}
-	anna.bringsSites(mill)
-	ben.open(oak.URL() + "/")
-	ben.sees("Sites of the circle", "By Anna Brown")
-	ben.look("home-sites")
-	anna.looksAtSites(mill)
+	anna.uploadSiteFolderAndZip(mill)
+	ben.navigate(oak.URL() + "/")
+	ben.waitForText("Sites of the circle", "By Anna Brown")
+	ben.checkPage("home-sites")
+	anna.checkSitePages(mill)
 }
 
-// addsAPicture while she writes, looks at the draft, and publishes it.
-func (p *phone) addsAPicture(own, other *house) {
+// addPictureToSite while she writes, looks at the draft, and publishes it.
+func (p *phoneBrowser) addPictureToSite(ownBox, other *testBox) {
 	p.t.Helper()
 	p.tap("Edit")
-	p.sees("First page")
-	p.fill("text", "# Fresh Eggs\n\nThis is Henrietta.")
-	p.do("choose a picture", chromedp.SetUploadFiles("[name=picture]", paintPosters(p.t, 1), chromedp.NodeReady))
+	p.waitForText("First page")
+	p.fillFields("text", "# Fresh Eggs\n\nThis is Henrietta.")
+	p.runActions("choose a picture", chromedp.SetUploadFiles("[name=picture]", writeDemoPhotos(p.t, 1), chromedp.NodeReady))
 	if p.noJS {
-		p.do("send it", chromedp.Click("button[value=picture]"))
+		p.runActions("send it", chromedp.Click("button[value=picture]"))
 	}
-	p.sees("The picture is in")
+	p.waitForText("The picture is in")
 	p.tap("How do I make")
-	p.look("site-edit")
+	p.checkPage("site-edit")
 	p.tap("Look")
-	p.sees("This is Henrietta.")
-	p.comesTo("the picture shows", `document.querySelector("img[src*=pictures]")?.naturalWidth`)
-	p.look("site-look")
-	p.do("tap “Only the draft”", chromedp.Click("aside a"))
-	p.sees("visitors do not see yet")
-	p.look("site-draft")
-	p.publishesAndUndoes(other, "This is Henrietta.")
+	p.waitForText("This is Henrietta.")
+	p.waitForJSCondition("the picture shows", `document.querySelector("img[src*=pictures]")?.naturalWidth`)
+	p.checkPage("site-look")
+	p.runActions("tap “Only the draft”", chromedp.Click("aside a"))
+	p.waitForText("visitors do not see yet")
+	p.checkPage("site-draft")
+	p.publishAndUndo(other, "This is Henrietta.")
 }
 
-// losesNoText that she has typed and left, nor when her session has ended.
-func (p *phone) losesNoText(own *house) {
+// checkEditorKeepsText that she has typed and left, nor when her session has ended.
+func (p *phoneBrowser) checkEditorKeepsText(ownBox *testBox) {
 	p.t.Helper()
-	const edit, text = sitePage + "/edit?file=index.md", "Half a thought"
-	has := func() {
+	const edit, text = siteAdminPath + "/edit?file=index.md", "Half a thought"
+	waitForDraftText := func() {
 		p.t.Helper()
-		p.comesTo("her text is there", `document.querySelector("[name=text]").value == "`+text+`"`)
+		p.waitForJSCondition("her text is there", `document.querySelector("[name=text]").value == "`+text+`"`)
 	}
-	p.open(own.URL() + edit)
-	p.fill("text", text)
-	p.open(own.URL() + sitePage)
-	p.open(own.URL() + edit)
+	p.navigate(ownBox.URL() + edit)
+	p.fillFields("text", text)
+	p.navigate(ownBox.URL() + siteAdminPath)
+	p.navigate(ownBox.URL() + edit)
 	p.tap("Bring my text back")
-	has()
-	call(p, "end her session", network.ClearBrowserCookies, cdp.Empty{})
+	waitForDraftText()
+	callCDP(p, "end her session", network.ClearBrowserCookies, cdp.Empty{})
 	p.tap("Save")
-	p.sees("no longer logged in")
-	has()
-	p.comesTo("its script has run", `document.querySelector(".editor.simple")`)
-	p.look("site-logged-out")
-	value[bool](p, `fetch("/login", {method: "POST", body: new URLSearchParams({login: "anna", password: "`+annas+`"})}).then((answer) => answer.ok)`) // as in another tab
+	p.waitForText("no longer logged in")
+	waitForDraftText()
+	p.waitForJSCondition("its script has run", `document.querySelector(".editor.simple")`)
+	p.checkPage("site-logged-out")
+	evalJS[bool](p, `fetch("/login", {method: "POST", body: new URLSearchParams({login: "anna", password: "`+annaPassword+`"})}).then((answer) => answer.ok)`) // as in another tab
 	p.tap("Save")
-	p.sees("It is saved in the draft.")
+	p.waitForText("It is saved in the draft.")
 }
 
-// bringsSites from her desk: a folder for a new one, and a ZIP for its next version.
-func (p *phone) bringsSites(own *house) {
+// uploadSiteFolderAndZip from her desk: a folder for a new one, and a ZIP for its next version.
+func (p *phoneBrowser) uploadSiteFolderAndZip(ownBox *testBox) {
 	p.t.Helper()
 	dir := p.t.TempDir()
-	folder, packed := filepath.Join(dir, "Choir"), filepath.Join(dir, "choir 2.zip")
+	folder, zipPath := filepath.Join(dir, "Choir"), filepath.Join(dir, "choir 2.zip")
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
 	err := errors.Join(
 		os.CopyFS(folder, fstest.MapFS{"index.html": {Data: []byte(`<a href="songs/lärche.html">We sing</a>`)}, "songs/lärche.html": {Data: []byte("The lark")}}),
-		z.AddFS(fstest.MapFS{"choir/index.md": {Data: []byte("# We sing louder")}}), z.Close(), os.WriteFile(packed, b.Bytes(), 0o600))
+		z.AddFS(fstest.MapFS{"choir/index.md": {Data: []byte("# We sing louder")}}), z.Close(), os.WriteFile(zipPath, b.Bytes(), 0o600))
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	p.screen(true)
-	defer p.screen(false)
-	p.open(own.URL() + "/sites/new")
-	p.brings(folder, "input[webkitdirectory]")
-	p.sees("Your site is up.", "Choir")
-	p.open(own.URL() + "/~choir/songs/lärche.html")
-	p.sees("The lark")
-	p.open(own.URL() + "/site/choir")
+	p.setDesktopMode(true)
+	defer p.setDesktopMode(false)
+	p.navigate(ownBox.URL() + "/sites/new")
+	p.uploadSiteSource(folder, "input[webkitdirectory]")
+	p.waitForText("Your site is up.", "Choir")
+	p.navigate(ownBox.URL() + "/~choir/songs/lärche.html")
+	p.waitForText("The lark")
+	p.navigate(ownBox.URL() + "/site/choir")
 	if p.noJS {
 		p.tap("A new version from your computer")
 	}
-	p.brings(packed, "input[multiple]")
-	p.sees("It is published.")
+	p.uploadSiteSource(zipPath, "input[multiple]")
+	p.waitForText("It is published.")
 	p.tap("Open it")
-	p.sees("We sing louder")
+	p.waitForText("We sing louder")
 }
 
-// brings drops a file or a folder on the page; without scripts it is chosen in a field.
-func (p *phone) brings(path, field string) {
+// uploadSiteSource drops a file or a folder on the page; without scripts it is chosen in a field.
+func (p *phoneBrowser) uploadSiteSource(path, field string) {
 	p.t.Helper()
 	if p.noJS {
-		p.do("choose it", chromedp.SetUploadFiles(".drop "+field, []string{path}, chromedp.NodeReady))
+		p.runActions("choose it", chromedp.SetUploadFiles(".drop "+field, []string{path}, chromedp.NodeReady))
 		p.tap("Send and publish")
 		return
 	}
-	p.comesTo("the page takes drops", `document.querySelector(".drop.simple")`)
+	p.waitForJSCondition("the page takes drops", `document.querySelector(".drop.simple")`)
 	data := &input.DragData{Items: []*input.DragDataItem{}, Files: []string{path}, DragOperationsMask: 1}
 	for _, step := range []input.DispatchDragEventParams{{Type: "dragEnter"}, {Type: "dragOver"}, {Type: "drop"}} {
 		step.X, step.Y, step.Data = 400, 300, data
-		call(p, "drag it", input.DispatchDragEvent, step)
+		callCDP(p, "drag it", input.DispatchDragEvent, step)
 	}
 }
 
-// looksAtSites opens the other pages of sites, and the fullest ones in German.
-func (p *phone) looksAtSites(own *house) {
+// checkSitePages opens the other pages of sites, and the fullest ones in German.
+func (p *phoneBrowser) checkSitePages(ownBox *testBox) {
 	p.t.Helper()
-	p.open(own.URL() + sitePage + "/who")
+	p.navigate(ownBox.URL() + siteAdminPath + "/who")
 	p.tap("Whoever has the link")
 	p.tap("Save")
-	p.sees("Make another link")
-	p.look("site-who")
-	if link := p.readCode(); !strings.HasPrefix(link, own.URL()+siteItself+"=") {
+	p.waitForText("Make another link")
+	p.checkPage("site-who")
+	if link := p.scanQRCode(); !strings.HasPrefix(link, ownBox.URL()+sitePublicPath+"=") {
 		p.t.Errorf("the code of the link says %q", link)
 	}
-	pages := [][2]string{{"sites", "/sites"}, {"site-new", "/sites/new"}, {"site-pages", sitePage + "/pages"}, {"site-more", sitePage + "/more"}, {"sites-box", "/box/sites"}}
+	pages := [][2]string{{"sites", "/sites"}, {"site-new", "/sites/new"}, {"site-pages", siteAdminPath + "/pages"}, {"site-more", siteAdminPath + "/more"}, {"sites-box", "/box/sites"}}
 	for _, page := range pages {
-		p.open(own.URL() + page[1])
-		p.look(page[0])
+		p.navigate(ownBox.URL() + page[1])
+		p.checkPage(page[0])
 	}
 	if p.noJS {
 		return
 	}
-	call(p, "speak German", emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: value[string](p, "navigator.userAgent"), AcceptLanguage: "de"})
-	for _, page := range append(pages, [2]string{"site", sitePage}, [2]string{"site-who", sitePage + "/who"}, [2]string{"site-edit", sitePage + "/edit?file=index.md"}) {
-		p.open(own.URL() + page[1])
-		p.sees("Aufbewahrt")
-		p.judge(page[0]+"-de", false, false)
-		p.reflows(page[0] + "-de")
+	callCDP(p, "speak German", emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: evalJS[string](p, "navigator.userAgent"), AcceptLanguage: "de"})
+	for _, page := range append(pages, [2]string{"site", siteAdminPath}, [2]string{"site-who", siteAdminPath + "/who"}, [2]string{"site-edit", siteAdminPath + "/edit?file=index.md"}) {
+		p.navigate(ownBox.URL() + page[1])
+		p.waitForText("Aufbewahrt")
+		p.checkPageVariant(page[0]+"-de", false, false)
+		p.checkReflow(page[0] + "-de")
 	}
 }

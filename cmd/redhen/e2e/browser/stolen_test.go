@@ -4,18 +4,18 @@ package browser
 
 import "testing"
 
-// TestShuttingOutLeadsToTheSecondStep: Anna shuts a phone out, logs out everywhere else, and stays logged in.
-func TestShuttingOutLeadsToTheSecondStep(t *testing.T) {
-	mill, p := newHouse(t, t.TempDir(), "mill"), newPhone(t, "Anna", "")
-	p.claims(mill)
-	p.open(mill.URL() + "/connect")
+// TestRevokeAppPassword_OffersLogoutEverywhere: Anna shuts a phone out, logs out everywhere else, and stays logged in.
+func TestRevokeAppPassword_OffersLogoutEverywhere(t *testing.T) {
+	mill, p := newTestBox(t, t.TempDir(), "mill"), newPhoneBrowser(t, "Anna", "")
+	p.createCircle(mill)
+	p.navigate(mill.URL() + "/connect")
 	p.tap("Show the code")
-	p.sees("Is this the phone itself?")
-	p.look("connect-code")
-	p.open(mill.URL() + "/me")
+	p.waitForText("Is this the phone itself?")
+	p.checkPage("connect-code")
+	p.navigate(mill.URL() + "/me")
 	p.tap("Shut out")
-	p.sees("is shut out.", "one step is left")
-	p.look("me-shut-out")
+	p.waitForText("is shut out.", "one step is left")
+	p.checkPage("me-shut-out")
 	p.tap("Log out everywhere else")
-	p.sees("If a lost phone has your password saved", "You log in as")
+	p.waitForText("If a lost phone has your password saved", "You log in as")
 }

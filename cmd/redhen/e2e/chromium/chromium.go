@@ -19,8 +19,8 @@ import (
 
 // How a browser is started.
 const (
-	patience = 2 * time.Minute // for one start
-	tries    = 3               // a browser that dies or hangs at its start is no news about a page
+	startTimeout     = 2 * time.Minute // for one start
+	maxStartAttempts = 3               // a browser that dies or hangs at its start is no news about a page
 )
 
 // Start starts a browser with a profile of its own and returns its context, which lives
@@ -32,54 +32,54 @@ func Start(t testing.TB, options ...chromedp.ExecAllocatorOption) context.Contex
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := boxproc.Remove(dir); err != nil {
+		if err := boxproc.RemoveAllWithRetry(dir); err != nil {
 			t.Error(err)
 		}
 	})
-	ctx, end, err := start(filepath.Join(dir, "profile"), tries, options...)
+	ctx, stop, err := startWithRetries(filepath.Join(dir, "profile"), maxStartAttempts, options...)
 	if err != nil {
 		t.Fatal("start chromium:", err)
 	}
-	t.Cleanup(end)
+	t.Cleanup(stop)
 	return ctx
 }
 
-// start tries so many times, each with a fresh profile in dir.
-func start(dir string, tries int, options ...chromedp.ExecAllocatorOption) (ctx context.Context, end func(), err error) {
+// startWithRetries tries so many times, each with a fresh profile in dir.
+func startWithRetries(dir string, attempts int, options ...chromedp.ExecAllocatorOption) (ctx context.Context, stop func(), err error) {
 	var failures []error
-	for n := range tries {
-		ctx, end, err := once(fmt.Sprint(dir, "-", n), options...)
+	for n := range attempts {
+		ctx, stop, err := startOnce(fmt.Sprint(dir, "-", n), options...)
 		if err == nil {
-			return ctx, end, nil
+			return ctx, stop, nil
 		}
 		failures = append(failures, err)
 	}
 	return nil, nil, errors.Join(failures...)
 }
 
-func once(dir string, options ...chromedp.ExecAllocatorOption) (context.Context, func(), error) {
+func startOnce(dir string, options ...chromedp.ExecAllocatorOption) (context.Context, func(), error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, nil, err
 	}
-	var said tail
-	all := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(dir), chromedp.Env("TMPDIR="+dir), chromedp.CombinedOutput(&said),
+	var output tailBuffer
+	defaults := append(chromedp.DefaultExecAllocatorOptions[:],
+		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(dir), chromedp.Env("TMPDIR="+dir), chromedp.CombinedOutput(&output),
 		chromedp.Flag("disable-component-update", true), chromedp.Flag("lang", "en-GB"),
 	)
-	life, quit := chromedp.NewExecAllocator(context.Background(), append(all, options...)...)
-	ctx, close := chromedp.NewContext(life)
-	end := func() {
-		close()
-		quit()
+	allocCtx, cancelAlloc := chromedp.NewExecAllocator(context.Background(), append(defaults, options...)...)
+	ctx, cancelBrowser := chromedp.NewContext(allocCtx)
+	stop := func() {
+		cancelBrowser()
+		cancelAlloc()
 	}
-	late := time.AfterFunc(patience, end)
+	timer := time.AfterFunc(startTimeout, stop)
 	err := chromedp.Do(ctx) // the browser lives as long as this context
-	if !late.Stop() {
-		err = errors.Join(fmt.Errorf("not within %v", patience), err)
+	if !timer.Stop() {
+		err = errors.Join(fmt.Errorf("not within %v", startTimeout), err)
 	}
 	if err != nil {
-		end()
-		return nil, nil, fmt.Errorf("%w: it said: %s", err, strings.TrimSpace(said.String()))
+		stop()
+		return nil, nil, fmt.Errorf("%w: it said: %s", err, strings.TrimSpace(output.String()))
 	}
-	return ctx, end, nil
+	return ctx, stop, nil
 }

@@ -10,14 +10,14 @@ import (
 )
 
 // Rule: a browser that dies at its start is started again, and in the end says why.
-func TestABrowserThatDiesIsStartedAgain(t *testing.T) {
+func TestStart_RetriesCrashedBrowser(t *testing.T) {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "program")
 	script := "#!/bin/sh\necho once more >> " + filepath.Join(dir, "starts") + "\necho no screen >&2\nexit 1\n"
 	if err := os.WriteFile(program, []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	_, _, err := start(filepath.Join(dir, "profile"), 3, chromedp.ExecPath(program))
+	_, _, err := startWithRetries(filepath.Join(dir, "profile"), 3, chromedp.ExecPath(program))
 	if err == nil || !strings.Contains(err.Error(), "no screen") {
 		t.Errorf("start: %v, want what it said", err)
 	}

@@ -2,25 +2,25 @@ package chromium
 
 import "sync"
 
-// tail keeps the end of what is written to it. It is safe for concurrent use.
-type tail struct {
+// tailBuffer keeps the end of what is written to it. It is safe for concurrent use.
+type tailBuffer struct {
 	mu  sync.Mutex // guards end
-	end []byte
+	buf []byte
 }
 
 // Write never fails.
-func (t *tail) Write(b []byte) (int, error) {
-	const kept = 2000
+func (t *tailBuffer) Write(b []byte) (int, error) {
+	const maxBytes = 2000
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.end = append(t.end, b...)
-	t.end = t.end[max(0, len(t.end)-kept):]
+	t.buf = append(t.buf, b...)
+	t.buf = t.buf[max(0, len(t.buf)-maxBytes):]
 	return len(b), nil
 }
 
 // String is what was kept.
-func (t *tail) String() string {
+func (t *tailBuffer) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return string(t.end)
+	return string(t.buf)
 }

@@ -23,194 +23,194 @@ import (
 	"redhen/provision/testtier"
 )
 
-// host is the keeper anna at the pages of her box.
-type host struct {
-	t       testing.TB
-	at      string
-	browser *http.Client
-	mia     string // the account of the person
+// keeperSession is the keeper anna at the pages of her box.
+type keeperSession struct {
+	t             testing.TB
+	baseURL       string
+	httpClient    *http.Client
+	userAccountID string // the account of the person
 }
 
-func (c *circle) host(t testing.TB) *host {
+func (c *testCircle) newKeeperSession(t testing.TB) *keeperSession {
 	jar, _ := cookiejar.New(nil) // never fails
-	h := &host{t: t, at: c.boxes[0].URL(), browser: &http.Client{Jar: jar, Timeout: patience}}
-	h.sends("/login", url.Values{"login": {"anna"}, "password": {password}})
-	c.wait("there can be albums", func(context.Context) error {
-		page, _ := h.sends("/albums/show", nil)
+	h := &keeperSession{t: t, baseURL: c.boxes[0].URL(), httpClient: &http.Client{Jar: jar, Timeout: waitTimeout}}
+	h.submit("/login", url.Values{"login": {"anna"}, "password": {testPassword}})
+	c.eventually("there can be albums", func(context.Context) error {
+		page, _ := h.submit("/albums/show", nil)
 		m := regexp.MustCompile(`name="who" value="(\w+)"[^>]*><bdi>Mia<`).FindStringSubmatch(page)
 		if m == nil {
 			return errors.New(page)
 		}
-		h.mia = m[1]
+		h.userAccountID = m[1]
 		return nil
 	})
 	return h
 }
 
-// sends sends a form, or opens a page without one, and returns the page to which that leads and its path.
-func (h *host) sends(path string, form url.Values) (page, at string) {
+// submit sends a form, or opens a page without one, and returns the page to which that leads and its path.
+func (h *keeperSession) submit(path string, form url.Values) (page, finalPath string) {
 	h.t.Helper()
 	method := http.MethodPost
 	if form == nil {
 		method = http.MethodGet
 	}
-	r, _ := http.NewRequestWithContext(h.t.Context(), method, h.at+path, strings.NewReader(form.Encode())) // the address is good
+	r, _ := http.NewRequestWithContext(h.t.Context(), method, h.baseURL+path, strings.NewReader(form.Encode())) // the address is good
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	r.Header.Set("Origin", h.at)
-	answer, err := h.browser.Do(r)
+	r.Header.Set("Origin", h.baseURL)
+	resp, err := h.httpClient.Do(r)
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	b, err := io.ReadAll(answer.Body)
-	if err != nil || answer.StatusCode != http.StatusOK {
-		h.t.Fatalf("%s: %s, %v\n%s", path, answer.Status, err, b)
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		h.t.Fatalf("%s: %s, %v\n%s", path, resp.Status, err, b)
 	}
-	return string(b), answer.Request.URL.Path
+	return string(b), resp.Request.URL.Path
 }
 
-// shows makes an album to which the person may add, and returns the address of its people.
-func (h *host) shows(title string) string {
-	_, at := h.sends("/albums/show", url.Values{"title": {title}, "who": {h.mia}, "may-" + h.mia: {"add"}})
+// createSharedAlbum makes an album to which the person may add, and returns the address of its people.
+func (h *keeperSession) createSharedAlbum(title string) string {
+	_, at := h.submit("/albums/show", url.Values{"title": {title}, "who": {h.userAccountID}, "may-" + h.userAccountID: {"add"}})
 	return at + "/people"
 }
 
-// allows gives the person another right; none takes her out.
-func (h *host) allows(people, was, may string) {
-	form := url.Values{"what": {"people"}, "was": {h.mia + " " + was}, "may-" + h.mia: {may}}
-	if may != "" {
-		form.Set("who", h.mia)
+// setAlbumPermission gives the person another right; none takes her out.
+func (h *keeperSession) setAlbumPermission(membersPath, oldPermission, newPermission string) {
+	form := url.Values{"what": {"people"}, "was": {h.userAccountID + " " + oldPermission}, "may-" + h.userAccountID: {newPermission}}
+	if newPermission != "" {
+		form.Set("who", h.userAccountID)
 	}
-	h.sends(people, form)
+	h.submit(membersPath, form)
 }
 
-// TestAlbums has two people at two houses keep one album in step, and use it by WebDAV.
-func TestAlbums(t *testing.T) {
+// TestAlbums_SyncAcrossHousesAndClients has two people at two houses keep one album in step, and use it by WebDAV.
+func TestAlbums_SyncAcrossHousesAndClients(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
 	for _, program := range []string{"nextcloudcmd", "owncloudcmd"} {
-		t.Run(program, func(t *testing.T) { c.syncAnAlbum(t, program) })
+		t.Run(program, func(t *testing.T) { c.checkAlbumSync(t, program) })
 	}
-	t.Run("webdav", c.albumByWebDAV)
-	t.Run("a site", c.site)
-	t.Run("a site that is read", c.siteWhileItIsRead)
-	t.Run("alone", c.albumAtAHouseAlone)
-	t.Run("a hundred", func(t *testing.T) { c.aHundredAlbums(t) })
+	t.Run("webdav", c.checkAlbumOverWebDAV)
+	t.Run("a site", c.checkSitePublishing)
+	t.Run("a site that is read", c.checkPublishDuringReads)
+	t.Run("alone", c.checkAlbumWhilePartitioned)
+	t.Run("a hundred", func(t *testing.T) { c.checkHundredAlbums(t) })
 }
 
-func BenchmarkHundredAlbums(b *testing.B) { newCircle(b, 3).aHundredAlbums(b) }
+func BenchmarkHundredAlbums(b *testing.B) { newCircle(b, 3).checkHundredAlbums(b) }
 
-func (c *circle) syncAnAlbum(t testing.TB, program string) {
-	h := c.host(t)
-	people := h.shows("Fest & " + program)
+func (c *testCircle) checkAlbumSync(t testing.TB, program string) {
+	h := c.newKeeperSession(t)
+	membersPath := h.createSharedAlbum("Fest & " + program)
 	dir := "Fest & " + program + " (anna)"
-	device, err := c.boxes[0].AddDevice(c.ctx, "anna", program)
+	appPassword, err := c.boxes[0].AddAppPassword(c.ctx, "anna", program)
 	if err != nil {
 		t.Fatal(err)
 	}
-	anna, mia := c.laptopOf(t, "anna", device.Password, program, 0, ""), c.laptop(t, program, 1, "")
-	in := func(l *laptop) map[string]sum { return folder(t, l.path(dir)) }
-	same := func(what string, names ...string) {
+	anna, mia := c.newLaptopForUser(t, "anna", appPassword.Password, program, 0, ""), c.newLaptop(t, program, 1, "")
+	albumFiles := func(l *syncLaptop) map[string]fileHash { return hashLocalTree(t, l.localPath(dir)) }
+	wantSameFiles := func(what string, names ...string) {
 		t.Helper()
-		if got := slices.Sorted(maps.Keys(in(mia))); !maps.Equal(in(anna), in(mia)) || !slices.Equal(got, names) {
-			t.Fatalf("%s: anna has %v, mia %v; want %q", what, in(anna), in(mia), names)
+		if got := slices.Sorted(maps.Keys(albumFiles(mia))); !maps.Equal(albumFiles(anna), albumFiles(mia)) || !slices.Equal(got, names) {
+			t.Fatalf("%s: anna has %v, mia %v; want %q", what, albumFiles(anna), albumFiles(mia), names)
 		}
 	}
-	round := func() { // what is refused fails a run
-		for _, l := range []*laptop{anna, mia, anna, mia} {
-			_, _ = l.try()
+	syncBothTwice := func() { // what is refused fails a run
+		for _, l := range []*syncLaptop{anna, mia, anna, mia} {
+			_, _ = l.trySync()
 		}
 	}
-	anna.write("own.txt", 1, 100) // an app asks before it removes a last file
-	mia.write("own.txt", 2, 100)
-	anna.sync()
-	mia.sync()
-	anna.write(dir+"/day/anna.jpg", 3, 50_000)
-	mia.write(dir+"/mia.mp4", 4, 12_000_000)
-	mia.write("moved.jpg", 5, 50_000)
-	round()
-	same("both have added", "/day/anna.jpg", "/mia.mp4")
+	anna.writeFile("own.txt", 1, 100) // an app asks before it removes a last file
+	mia.writeFile("own.txt", 2, 100)
+	anna.mustSync()
+	mia.mustSync()
+	anna.writeFile(dir+"/day/anna.jpg", 3, 50_000)
+	mia.writeFile(dir+"/mia.mp4", 4, 12_000_000)
+	mia.writeFile("moved.jpg", 5, 50_000)
+	syncBothTwice()
+	wantSameFiles("both have added", "/day/anna.jpg", "/mia.mp4")
 
-	mia.must(os.Rename(mia.path("moved.jpg"), mia.path(dir+"/moved.jpg")))
-	if asked := mia.sync(); asked.count("MOVE ") != 1 || asked.count("PUT ") != 0 {
-		t.Errorf("a file went into the album: %q", asked)
+	mia.must(os.Rename(mia.localPath("moved.jpg"), mia.localPath(dir+"/moved.jpg")))
+	if reqs := mia.mustSync(); reqs.countPrefix("MOVE ") != 1 || reqs.countPrefix("PUT ") != 0 {
+		t.Errorf("a file went into the album: %q", reqs)
 	}
-	mia.must(os.Rename(mia.path(dir+"/mia.mp4"), mia.path(program+".mp4")))
-	round()
-	same("one in, one out", "/day/anna.jpg", "/moved.jpg")
-	c.want(2, program+".mp4", drawnSum(4, 12_000_000))
+	mia.must(os.Rename(mia.localPath(dir+"/mia.mp4"), mia.localPath(program+".mp4")))
+	syncBothTwice()
+	wantSameFiles("one in, one out", "/day/anna.jpg", "/moved.jpg")
+	c.wantFile(2, program+".mp4", seededHash(4, 12_000_000))
 
-	anna.must(os.RemoveAll(anna.path(dir)))
-	round()
-	same("she who cares for it deleted the folder", "/day/anna.jpg", "/moved.jpg")
-	anna.must(os.RemoveAll(anna.path(dir)))
-	mia.write(dir+"/day/late.jpg", 8, 800)
-	mia.sync()
-	round()
-	same("again, while another added to it", "/day/anna.jpg", "/day/late.jpg", "/moved.jpg")
+	anna.must(os.RemoveAll(anna.localPath(dir)))
+	syncBothTwice()
+	wantSameFiles("she who cares for it deleted the folder", "/day/anna.jpg", "/moved.jpg")
+	anna.must(os.RemoveAll(anna.localPath(dir)))
+	mia.writeFile(dir+"/day/late.jpg", 8, 800)
+	mia.mustSync()
+	syncBothTwice()
+	wantSameFiles("again, while another added to it", "/day/anna.jpg", "/day/late.jpg", "/moved.jpg")
 	if program == "nextcloudcmd" {
-		mia.must(os.Remove(mia.path(dir + "/day/late.jpg")))
+		mia.must(os.Remove(mia.localPath(dir + "/day/late.jpg")))
 	} else {
-		mia.must(os.Rename(mia.path(dir+"/day/late.jpg"), mia.path("late.jpg")))
+		mia.must(os.Rename(mia.localPath(dir+"/day/late.jpg"), mia.localPath("late.jpg")))
 	}
-	mia.sync()
-	anna.must(os.Rename(anna.path(dir), anna.path("mine now")))
-	round()
+	mia.mustSync()
+	anna.must(os.Rename(anna.localPath(dir), anna.localPath("mine now")))
+	syncBothTwice()
 	if program != "nextcloudcmd" { // that one does it by itself
-		anna.must(os.Rename(anna.path("mine now"), anna.path(dir)))
+		anna.must(os.Rename(anna.localPath("mine now"), anna.localPath(dir)))
 	}
-	anna.sync()
-	same("she renamed it, and back", "/day/anna.jpg", "/moved.jpg")
+	anna.mustSync()
+	wantSameFiles("she renamed it, and back", "/day/anna.jpg", "/moved.jpg")
 
-	h.sends(people, url.Values{"what": {"rename"}, "title": {"Party " + program}})
+	h.submit(membersPath, url.Values{"what": {"rename"}, "title": {"Party " + program}})
 	dir = "Party " + program + " (anna)"
-	anna.sync()
-	if asked := mia.sync(); asked.transfers() != 0 {
-		t.Errorf("another title: %q", asked)
+	anna.mustSync()
+	if reqs := mia.mustSync(); reqs.countTransfers() != 0 {
+		t.Errorf("another title: %q", reqs)
 	}
-	same("another title", "/day/anna.jpg", "/moved.jpg")
+	wantSameFiles("another title", "/day/anna.jpg", "/moved.jpg")
 
-	h.allows(people, "add", "look")
-	mia.sync()
-	mia.write(dir+"/day/anna.jpg", 6, 600)
-	mia.write(dir+"/new.jpg", 7, 700)
-	mia.must(os.Remove(mia.path(dir + "/moved.jpg")))
-	before := in(anna)
-	round()
-	hers := slices.Collect(maps.Values(in(mia)))
-	if !maps.Equal(in(anna), before) || !slices.Contains(hers, drawnSum(6, 600)) || !slices.Contains(hers, drawnSum(7, 700)) || len(hers) != 4 {
-		t.Fatalf("she may only look: anna has %v, mia %v", in(anna), in(mia))
+	h.setAlbumPermission(membersPath, "add", "look")
+	mia.mustSync()
+	mia.writeFile(dir+"/day/anna.jpg", 6, 600)
+	mia.writeFile(dir+"/new.jpg", 7, 700)
+	mia.must(os.Remove(mia.localPath(dir + "/moved.jpg")))
+	before := albumFiles(anna)
+	syncBothTwice()
+	miaFiles := slices.Collect(maps.Values(albumFiles(mia)))
+	if !maps.Equal(albumFiles(anna), before) || !slices.Contains(miaFiles, seededHash(6, 600)) || !slices.Contains(miaFiles, seededHash(7, 700)) || len(miaFiles) != 4 {
+		t.Fatalf("she may only look: anna has %v, mia %v", albumFiles(anna), albumFiles(mia))
 	}
 
-	h.allows(people, "look", "")
-	round()
-	hers = slices.Collect(maps.Values(in(mia)))
-	if !maps.Equal(in(anna), before) || len(hers) != 2 || !slices.Contains(hers, drawnSum(6, 600)) || !slices.Contains(hers, drawnSum(7, 700)) {
-		t.Fatalf("she was taken out, and keeps what is hers alone: anna has %v, mia %v", in(anna), in(mia))
+	h.setAlbumPermission(membersPath, "look", "")
+	syncBothTwice()
+	miaFiles = slices.Collect(maps.Values(albumFiles(mia)))
+	if !maps.Equal(albumFiles(anna), before) || len(miaFiles) != 2 || !slices.Contains(miaFiles, seededHash(6, 600)) || !slices.Contains(miaFiles, seededHash(7, 700)) {
+		t.Fatalf("she was taken out, and keeps what is hers alone: anna has %v, mia %v", albumFiles(anna), albumFiles(mia))
 	}
 }
 
-func (c *circle) albumByWebDAV(t *testing.T) {
-	h, home := c.host(t), t.TempDir()
-	h.shows("Trip: Rome")
-	h.shows(person)
+func (c *testCircle) checkAlbumOverWebDAV(t *testing.T) {
+	h, home := c.newKeeperSession(t), t.TempDir()
+	h.createSharedAlbum("Trip: Rome")
+	h.createSharedAlbum(testUser)
 	egg := filepath.Join(home, "egg.txt")
-	for file, text := range map[string]string{egg: "laid at six", filepath.Join(home, ".netrc"): "default login " + person + " password " + c.secret + "\n"} {
+	for file, text := range map[string]string{egg: "laid at six", filepath.Join(home, ".netrc"): "default login " + testUser + " password " + c.appPassword + "\n"} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	script := "ls\nput " + egg + " mia/egg.txt\ncopy mia/egg.txt \"Trip- Rome/one.txt\"\nmove mia/egg.txt \"Trip- Rome/two.txt\"\nrmcol \"Trip- Rome\"\nquit\n"
-	out, err := do(t, home, script, testtier.Tool(t, "cadaver"), c.boxes[0].URL()+"/dav/")
+	out, err := runProgram(t, home, script, testtier.RequireTool(t, "cadaver"), c.boxes[0].URL()+"/dav/")
 	if err != nil || strings.Count(out, "failed") != 1 || !strings.Contains(out, "403") || !strings.Contains(out, "mia (") {
 		t.Errorf("%v\n%s", err, out)
 	}
 
-	hidden, _ := do(t, home, c.secret, testtier.Tool(t, "rclone"), "obscure", "-") // a wrong one shows
+	obscured, _ := runProgram(t, home, c.appPassword, testtier.RequireTool(t, "rclone"), "obscure", "-") // a wrong one shows
 	rclone := func(command, root string, args ...string) string {
 		t.Helper()
-		remote := fmt.Sprintf(":webdav,url=%q,user=%s,pass=%s:", c.boxes[0].URL()+root, person, strings.TrimSpace(hidden))
-		out, err := do(t, home, "", testtier.Tool(t, "rclone"), slices.Concat([]string{command, "--retries", "1"}, args, []string{remote})...)
+		remote := fmt.Sprintf(":webdav,url=%q,user=%s,pass=%s:", c.boxes[0].URL()+root, testUser, strings.TrimSpace(obscured))
+		out, err := runProgram(t, home, "", testtier.RequireTool(t, "rclone"), slices.Concat([]string{command, "--retries", "1"}, args, []string{remote})...)
 		if err != nil {
 			t.Fatal(err, out)
 		}
@@ -222,74 +222,74 @@ func (c *circle) albumByWebDAV(t *testing.T) {
 	}
 }
 
-// albumAtAHouseAlone has a house that cannot vouch for an album: the apps leave that as it is, and go on with the rest.
-func (c *circle) albumAtAHouseAlone(t *testing.T) {
-	c.host(t).shows("Snow")
+// checkAlbumWhilePartitioned has a house that cannot vouch for an album: the apps leave that as it is, and go on with the rest.
+func (c *testCircle) checkAlbumWhilePartitioned(t *testing.T) {
+	c.newKeeperSession(t).createSharedAlbum("Snow")
 	const dir = "Snow (anna)"
-	laptops := []*laptop{c.laptop(t, "nextcloudcmd", 0, ""), c.laptop(t, "owncloudcmd", 0, "")}
-	laptops[0].write(dir+"/first.jpg", 1, 50_000)
+	laptops := []*syncLaptop{c.newLaptop(t, "nextcloudcmd", 0, ""), c.newLaptop(t, "owncloudcmd", 0, "")}
+	laptops[0].writeFile(dir+"/first.jpg", 1, 50_000)
 	for _, l := range laptops {
-		l.sync()
-		l.sync()
-		l.keepCookies() // started anew, it has no mark of the album
-		l.sync()
+		l.mustSync()
+		l.mustSync()
+		l.resetCookieJar() // started anew, it has no mark of the album
+		l.mustSync()
 	}
-	if code, text := c.app(t, 0, person, c.secret, "PUT", "/dav/Snow/second.jpg"); code != http.StatusCreated {
+	if code, text := c.appRequest(t, 0, testUser, c.appPassword, "PUT", "/dav/Snow/second.jpg"); code != http.StatusCreated {
 		t.Fatal(code, text)
 	}
 	c.boxes[1].Stop()
 	c.boxes[2].Stop()
 	for i, l := range laptops {
-		own := fmt.Sprint("alone-", i)
-		l.write(own, 2, 100)
-		c.wait("her own file arrives", func(context.Context) error {
-			_, why := l.try()
-			if code, _ := c.app(t, 0, person, c.secret, "GET", "/dav/"+person+"/"+own); code != http.StatusOK {
-				return errors.Join(errors.New("not yet"), why)
+		ownFile := fmt.Sprint("alone-", i)
+		l.writeFile(ownFile, 2, 100)
+		c.eventually("her own file arrives", func(context.Context) error {
+			_, syncErr := l.trySync()
+			if code, _ := c.appRequest(t, 0, testUser, c.appPassword, "GET", "/dav/"+testUser+"/"+ownFile); code != http.StatusOK {
+				return errors.Join(errors.New("not yet"), syncErr)
 			}
 			return nil
 		})
-		if got := folder(t, l.path(dir)); !maps.Equal(got, map[string]sum{"/first.jpg": drawnSum(1, 50_000)}) {
+		if got := hashLocalTree(t, l.localPath(dir)); !maps.Equal(got, map[string]fileHash{"/first.jpg": seededHash(1, 50_000)}) {
 			t.Errorf("%s has of the album: %v", l.command[0], got)
 		}
 	}
-	c.start(1)
-	c.start(2)
+	c.restartBox(1)
+	c.restartBox(2)
 	for _, l := range laptops {
-		c.wait("the album goes on", func(context.Context) error {
-			asked, why := l.try()
-			if asked.count("PUT /remote.php/dav/files/"+person+"/"+dir)+asked.count("DELETE ") > 0 {
-				t.Errorf("%s: %q", l.command[0], asked)
+		c.eventually("the album goes on", func(context.Context) error {
+			reqs, syncErr := l.trySync()
+			if reqs.countPrefix("PUT /remote.php/dav/files/"+testUser+"/"+dir)+reqs.countPrefix("DELETE ") > 0 {
+				t.Errorf("%s: %q", l.command[0], reqs)
 			}
-			if len(folder(t, l.path(dir))) != 2 {
-				return errors.Join(errors.New("not yet"), why)
+			if len(hashLocalTree(t, l.localPath(dir))) != 2 {
+				return errors.Join(errors.New("not yet"), syncErr)
 			}
 			return nil
 		})
 	}
 }
 
-func (c *circle) aHundredAlbums(t testing.TB) {
+func (c *testCircle) checkHundredAlbums(t testing.TB) {
 	// Two boxes may have just restarted, and a new album needs a quorum.
-	c.await(0, "all houses are back", status.Report.Settled)
-	h := c.host(t)
+	c.waitForStatus(0, "all houses are back", status.Report.IsFullyReplicated)
+	h := c.newKeeperSession(t)
 	for i := range 100 {
-		h.shows(fmt.Sprint("Year ", 1927+i))
+		h.createSharedAlbum(fmt.Sprint("Year ", 1927+i))
 	}
-	l := c.laptop(t, "nextcloudcmd", 1, "")
-	l.keepCookies()
-	l.goOn()
-	l.goOn() // a new space changes once by itself
-	if idle := l.sync(); idle.count("PROPFIND ") != 1 {
+	l := c.newLaptop(t, "nextcloudcmd", 1, "")
+	l.resetCookieJar()
+	l.syncUntilSuccess()
+	l.syncUntilSuccess() // a new space changes once by itself
+	if idle := l.mustSync(); idle.countPrefix("PROPFIND ") != 1 {
 		t.Errorf("a run without changes: %q", idle)
 	}
 	began := time.Now()
-	_, list := c.app(t, 1, person, c.secret, "PROPFIND", "/remote.php/webdav/")
+	_, list := c.appRequest(t, 1, testUser, c.appPassword, "PROPFIND", "/remote.php/webdav/")
 	took, bytes := time.Since(began), 0
-	for _, cookie := range l.jar.Cookies(l.box) {
+	for _, cookie := range l.jar.Cookies(l.target) {
 		bytes += len(cookie.String()) + 2
 	}
-	testtier.Limit(t, "top folder", took, time.Second)
+	testtier.CheckLimit(t, "top folder", took, time.Second)
 	t.Logf("a hundred albums: %d bytes of cookies", bytes)
 	if strings.Count(list, "<d:displayname>Year ") != 100 || bytes > 4000 {
 		t.Errorf("want all, and at most 4,000 bytes:\n%.2000s", list)

@@ -22,259 +22,259 @@ import (
 	"redhen/provision/testtier"
 )
 
-// madeAt is the time of the file that is drawn from a seed.
-func madeAt(seed uint64) time.Time { return time.Unix(1_000_000_000+int64(seed)*100, 0) }
+// modTimeForSeed is the time of the file that is drawn from a seed.
+func modTimeForSeed(seed uint64) time.Time { return time.Unix(1_000_000_000+int64(seed)*100, 0) }
 
-// TestApps has the programs of Nextcloud and ownCloud, and rclone, use three houses; then two of those are lost.
-func TestApps(t *testing.T) {
+// TestSyncApps_WorkAcrossHousesAndHouseLoss has the programs of Nextcloud and ownCloud, and rclone, use three houses; then two of those are lost.
+func TestSyncApps_WorkAcrossHousesAndHouseLoss(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
 	t.Run("together", func(t *testing.T) {
 		for name, test := range map[string]func(*testing.T){
-			"nextcloudcmd":     func(t *testing.T) { c.twoLaptops(t, "nextcloudcmd") },
-			"owncloudcmd":      func(t *testing.T) { c.twoLaptops(t, "owncloudcmd") },
-			"rclone nextcloud": func(t *testing.T) { c.rcloneAs(t, "nextcloud", "/remote.php/dav/files/"+person) },
-			"rclone owncloud":  func(t *testing.T) { c.rcloneAs(t, "owncloud", "/remote.php/webdav") },
-			"list as text":     c.listAsText,
-			"a stolen phone":   c.stolenPhone,
-			"a box asks":       c.aBoxAsks,
+			"nextcloudcmd":     func(t *testing.T) { c.checkTwoLaptopSync(t, "nextcloudcmd") },
+			"owncloudcmd":      func(t *testing.T) { c.checkTwoLaptopSync(t, "owncloudcmd") },
+			"rclone nextcloud": func(t *testing.T) { c.checkRcloneVendor(t, "nextcloud", "/remote.php/dav/files/"+testUser) },
+			"rclone owncloud":  func(t *testing.T) { c.checkRcloneVendor(t, "owncloud", "/remote.php/webdav") },
+			"list as text":     c.checkListingXMLPrefixes,
+			"a stolen phone":   c.checkAppPasswordRevocation,
+			"a box asks":       c.checkJoinNotification,
 		} {
 			t.Run(name, test)
 		}
 	})
-	t.Run("fire", func(t *testing.T) { c.appsInAFire(t) })
+	t.Run("fire", func(t *testing.T) { c.checkSyncAfterHouseLoss(t) })
 }
 
-func BenchmarkSyncAfterFire(b *testing.B) { newCircle(b, 3).appsInAFire(b) }
+func BenchmarkSyncAfterFire(b *testing.B) { newCircle(b, 3).checkSyncAfterHouseLoss(b) }
 
-// twoLaptops keeps one folder in step at two houses.
-func (c *circle) twoLaptops(t testing.TB, program string) {
-	c.make(t, program)
-	a, b := c.laptop(t, program, 0, program), c.laptop(t, program, 1, program)
-	both := func(what string) (up, down requests) {
+// checkTwoLaptopSync keeps one folder in step at two houses.
+func (c *testCircle) checkTwoLaptopSync(t testing.TB, program string) {
+	c.makeFolder(t, program)
+	a, b := c.newLaptop(t, program, 0, program), c.newLaptop(t, program, 1, program)
+	syncBoth := func(what string) (up, down requestLog) {
 		t.Helper()
-		up, down = a.sync(), b.sync()
-		b.want(what, a.files())
+		up, down = a.mustSync(), b.mustSync()
+		b.wantFiles(what, a.fileHashes())
 		return up, down
 	}
 
 	for i, name := range []string{"ä ö&ü/50% #1?.txt", "a+b;c=d.txt", "鶏小屋/卵 🥚.txt", "old/kept.txt", "old/removed.txt", "old/changed.txt", "renamed.txt"} {
-		a.write(name, uint64(i), 20_000)
+		a.writeFile(name, uint64(i), 20_000)
 	}
-	a.write("empty", 10, 0)
-	a.write("film.mp4", 11, 30_000_000)
-	up, _ := both("new files")
-	if n := len(b.files()); n != 9 {
+	a.writeFile("empty", 10, 0)
+	a.writeFile("film.mp4", 11, 30_000_000)
+	up, _ := syncBoth("new files")
+	if n := len(b.fileHashes()); n != 9 {
 		t.Errorf("%d files at the second laptop, want 9", n)
 	}
-	if info, err := os.Stat(b.path("renamed.txt")); err != nil || !info.ModTime().Equal(madeAt(6)) {
-		t.Errorf("an old time: %v, %v; want %v", info.ModTime(), err, madeAt(6))
+	if info, err := os.Stat(b.localPath("renamed.txt")); err != nil || !info.ModTime().Equal(modTimeForSeed(6)) {
+		t.Errorf("an old time: %v, %v; want %v", info.ModTime(), err, modTimeForSeed(6))
 	}
-	if parts, ends := up.count("PUT /remote.php/dav/uploads/"), up.count("MOVE /remote.php/dav/uploads/"); parts < 2 || ends != 1 {
+	if parts, ends := up.countPrefix("PUT /remote.php/dav/uploads/"), up.countPrefix("MOVE /remote.php/dav/uploads/"); parts < 2 || ends != 1 {
 		t.Errorf("30 MB went in %d parts and %d MOVEs, want several and one", parts, ends)
 	}
 
-	a.write("old/changed.txt", 20, 100)
-	a.write("film.mp4", 21, 12_000_000)
-	a.must(os.Remove(a.path("old/removed.txt")))
-	both("changed and removed files")
-	c.want(2, program+"/film.mp4", drawnSum(21, 12_000_000))
+	a.writeFile("old/changed.txt", 20, 100)
+	a.writeFile("film.mp4", 21, 12_000_000)
+	a.must(os.Remove(a.localPath("old/removed.txt")))
+	syncBoth("changed and removed files")
+	c.wantFile(2, program+"/film.mp4", seededHash(21, 12_000_000))
 
-	a.must(os.Rename(a.path("renamed.txt"), a.path("other name.txt")))
-	a.must(os.Rename(a.path("old"), a.path("new")))
-	if up, down := both("renamed"); up.count("MOVE ") != 2 || up.transfers()+down.transfers() != 0 {
+	a.must(os.Rename(a.localPath("renamed.txt"), a.localPath("other name.txt")))
+	a.must(os.Rename(a.localPath("old"), a.localPath("new")))
+	if up, down := syncBoth("renamed"); up.countPrefix("MOVE ") != 2 || up.countTransfers()+down.countTransfers() != 0 {
 		t.Errorf("a file and a folder were renamed: want two MOVEs and no bytes:\n%q\n%q", up, down)
 	}
 
-	b.sync() // after its own changes a program lists the changed folders once more
-	if idle := b.sync(); idle.count("PROPFIND ") != 1 || len(idle) > 4 {
+	b.mustSync() // after its own changes a program lists the changed folders once more
+	if idle := b.mustSync(); idle.countPrefix("PROPFIND ") != 1 || len(idle) > 4 {
 		t.Errorf("a run without changes: %q; want one list among four requests", idle)
 	}
 
-	a.write("other name.txt", 30, 300)
-	b.write("other name.txt", 31, 310)
-	a.sync()
-	b.sync()
-	b.sync()
-	both("a conflict")
-	files := a.files()
+	a.writeFile("other name.txt", 30, 300)
+	b.writeFile("other name.txt", 31, 310)
+	a.mustSync()
+	b.mustSync()
+	b.mustSync()
+	syncBoth("a conflict")
+	files := a.fileHashes()
 	conflicted := slices.IndexFunc(slices.Sorted(maps.Keys(files)), func(name string) bool {
-		return strings.Contains(name, "conflicted copy") && files[name] == drawnSum(31, 310)
+		return strings.Contains(name, "conflicted copy") && files[name] == seededHash(31, 310)
 	})
-	if conflicted < 0 || files["/other name.txt"] != drawnSum(30, 300) {
+	if conflicted < 0 || files["/other name.txt"] != seededHash(30, 300) {
 		t.Errorf("both sides of a conflict must reach the first laptop: %q", slices.Sorted(maps.Keys(files)))
 	}
 }
 
-// rcloneAs sends a folder to one house, and fetches it from another.
-func (c *circle) rcloneAs(t testing.TB, vendor, root string) {
-	rclone, src := testtier.Tool(t, "rclone"), c.laptop(t, "nextcloudcmd", 0, "") // for its folder
-	hidden, err := do(t, src.home, c.secret, rclone, "obscure", "-")
+// checkRcloneVendor sends a folder to one house, and fetches it from another.
+func (c *testCircle) checkRcloneVendor(t testing.TB, vendor, root string) {
+	rclone, src := testtier.RequireTool(t, "rclone"), c.newLaptop(t, "nextcloudcmd", 0, "") // for its folder
+	obscured, err := runProgram(t, src.homeDir, c.appPassword, rclone, "obscure", "-")
 	src.must(err)
-	at := func(i int) string {
-		return fmt.Sprintf(":webdav,vendor=%s,url=%q,user=%s,pass=%s:rclone-%[1]s", vendor, c.boxes[i].URL()+root, person, strings.TrimSpace(hidden))
+	remoteFor := func(i int) string {
+		return fmt.Sprintf(":webdav,vendor=%s,url=%q,user=%s,pass=%s:rclone-%[1]s", vendor, c.boxes[i].URL()+root, testUser, strings.TrimSpace(obscured))
 	}
-	back := t.TempDir()
-	round := func() {
+	downloadDir := t.TempDir()
+	roundTrip := func() {
 		t.Helper()
-		for _, way := range [][]string{{src.dir, at(0)}, {at(2), back}} {
-			if out, err := do(t, src.home, "", rclone, "sync", "--retries", "1", way[0], way[1]); err != nil {
+		for _, direction := range [][]string{{src.syncDir, remoteFor(0)}, {remoteFor(2), downloadDir}} {
+			if out, err := runProgram(t, src.homeDir, "", rclone, "sync", "--retries", "1", direction[0], direction[1]); err != nil {
 				t.Fatal(err, out)
 			}
 		}
-		if diff := cmp.Diff(src.files(), folder(t, back)); diff != "" {
+		if diff := cmp.Diff(src.fileHashes(), hashLocalTree(t, downloadDir)); diff != "" {
 			t.Fatalf("what came back (-sent +got):\n%s", diff)
 		}
 	}
 	for i, name := range []string{"ä ö&ü/50% #1?.txt", "ä ö&ü/a+b.txt", "deep/er/file", "removed"} {
-		src.write(name, uint64(i), int64(i)*400_000)
+		src.writeFile(name, uint64(i), int64(i)*400_000)
 	}
-	round()
-	src.write("deep/er/file", 9, 9)
-	src.must(os.Remove(src.path("removed")))
-	round()
-	if info, err := os.Stat(back + "/deep/er/file"); err != nil || !info.ModTime().Equal(madeAt(9)) {
-		t.Errorf("an old time: %v, %v; want %v", info.ModTime(), err, madeAt(9))
+	roundTrip()
+	src.writeFile("deep/er/file", 9, 9)
+	src.must(os.Remove(src.localPath("removed")))
+	roundTrip()
+	if info, err := os.Stat(downloadDir + "/deep/er/file"); err != nil || !info.ModTime().Equal(modTimeForSeed(9)) {
+		t.Errorf("an old time: %v, %v; want %v", info.ModTime(), err, modTimeForSeed(9))
 	}
 }
 
-// app asks box i as an app does.
-func (c *circle) app(t testing.TB, i int, login, secret, method, path string) (code int, text string) {
+// appRequest asks box i as an app does.
+func (c *testCircle) appRequest(t testing.TB, i int, login, secret, method, path string) (code int, text string) {
 	t.Helper()
 	r, _ := http.NewRequestWithContext(c.ctx, method, c.boxes[i].URL()+path, nil) // the address is good
 	r.SetBasicAuth(login, secret)
-	answer, err := http.DefaultClient.Do(r)
+	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	b, _ := io.ReadAll(answer.Body) // a short one is found wrong
-	return answer.StatusCode, string(b)
+	defer resp.Body.Close()
+	b, _ := io.ReadAll(resp.Body) // a short one is found wrong
+	return resp.StatusCode, string(b)
 }
 
-// stolenPhone has a password that is good at every house, until it is ended at one.
-func (c *circle) stolenPhone(t *testing.T) {
-	_, text := c.app(t, 0, person, password, "GET", "/ocs/v2.php/core/getapppassword")
+// checkAppPasswordRevocation has a password that is good at every house, until it is ended at one.
+func (c *testCircle) checkAppPasswordRevocation(t *testing.T) {
+	_, text := c.appRequest(t, 0, testUser, testPassword, "GET", "/ocs/v2.php/core/getapppassword")
 	secret := regexp.MustCompile(`hen-[0-9a-z-]+`).FindString(text)
-	says := func(house, want int) {
-		c.wait(fmt.Sprint("another house says ", want), func(context.Context) error {
-			if code, text := c.app(t, house, person, secret, "GET", "/ocs/v1.php/cloud/user"); code != want {
+	waitForCode := func(house, want int) {
+		c.eventually(fmt.Sprint("another house says ", want), func(context.Context) error {
+			if code, text := c.appRequest(t, house, testUser, secret, "GET", "/ocs/v1.php/cloud/user"); code != want {
 				return errors.New(text)
 			}
 			return nil
 		})
 	}
-	says(1, http.StatusOK)
-	says(2, http.StatusOK)
-	if code, text := c.app(t, 1, person, secret, "DELETE", "/ocs/v2.php/core/apppassword"); code != http.StatusOK {
+	waitForCode(1, http.StatusOK)
+	waitForCode(2, http.StatusOK)
+	if code, text := c.appRequest(t, 1, testUser, secret, "DELETE", "/ocs/v2.php/core/apppassword"); code != http.StatusOK {
 		t.Fatalf("ending it: %d %s", code, text)
 	}
-	says(2, http.StatusUnauthorized)
+	waitForCode(2, http.StatusUnauthorized)
 }
 
-// aBoxAsks is told to the keeper's app, and to nobody else's.
-func (c *circle) aBoxAsks(t *testing.T) {
-	fresh := newBoxes(t, t.TempDir(), 1).boxes[0]
-	ticket, err := c.boxes[0].InviteBox(c.ctx, api.BoxInvite{})
+// checkJoinNotification is told to the keeper's app, and to nobody else's.
+func (c *testCircle) checkJoinNotification(t *testing.T) {
+	fresh := startUnclaimedBoxes(t, t.TempDir(), 1).boxes[0]
+	ticket, err := c.boxes[0].InviteBox(c.ctx, api.InviteBoxRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	go fresh.Join(t.Context(), api.Join{Ticket: ticket.Text, House: "Hill Farm", Box: "lark", Keeper: api.Keeper{Login: "dora", Password: password}}, func(api.Step) {}) // until the test ends
+	go fresh.JoinCircle(t.Context(), api.JoinRequest{Ticket: ticket.Text, House: "Hill Farm", Box: "lark", Keeper: api.KeeperCredentials{Login: "dora", Password: testPassword}}, func(api.JoinProgress) {}) // until the test ends
 	const list = "/ocs/v2.php/apps/notifications/api/v2/notifications?format=json"
-	c.wait("the keeper's app hears of it", func(context.Context) error {
-		if _, text := c.app(t, 0, "anna", password, "GET", list); !strings.Contains(text, "Hill Farm") || !strings.Contains(text, c.boxes[0].URL()+"/invite/box") {
+	c.eventually("the keeper's app hears of it", func(context.Context) error {
+		if _, text := c.appRequest(t, 0, "anna", testPassword, "GET", list); !strings.Contains(text, "Hill Farm") || !strings.Contains(text, c.boxes[0].URL()+"/invite/box") {
 			return errors.New(text)
 		}
 		return nil
 	})
-	if code, text := c.app(t, 0, person, c.secret, "GET", list); code != http.StatusOK || strings.Contains(text, "Hill Farm") {
+	if code, text := c.appRequest(t, 0, testUser, c.appPassword, "GET", list); code != http.StatusOK || strings.Contains(text, "Hill Farm") {
 		t.Errorf("who keeps no box: %d %s", code, text)
 	}
 }
 
-// listAsText reads a list as the iPhone does: by its letters.
-func (c *circle) listAsText(t *testing.T) {
-	code, text := c.app(t, 1, person, c.secret, "PROPFIND", "/remote.php/dav/files/"+person+"/")
+// checkListingXMLPrefixes reads a list as the iPhone does: by its letters.
+func (c *testCircle) checkListingXMLPrefixes(t *testing.T) {
+	code, text := c.appRequest(t, 1, testUser, c.appPassword, "PROPFIND", "/remote.php/dav/files/"+testUser+"/")
 	head, responses, _ := strings.Cut(text, "<d:response>")
 	if !strings.Contains(head, "<d:multistatus") || !strings.Contains(responses, "<oc:fileid>") || strings.Contains(responses, "xmlns") {
 		t.Errorf("%d: %s", code, text)
 	}
 }
 
-// appsInAFire burns the house behind the address; then the address leads to a house that is alone, and lacks a photo.
-func (c *circle) appsInAFire(t testing.TB) {
-	c.make(t, "fire")
-	l := c.laptop(t, "nextcloudcmd", 0, "fire")
-	l.write("a.jpg", 1, 100_000)
-	l.write("in/b.jpg", 2, 100_000)
-	l.sync()
-	c.awaitSafe(0)
+// checkSyncAfterHouseLoss burns the house behind the address; then the address leads to a house that is alone, and lacks a photo.
+func (c *testCircle) checkSyncAfterHouseLoss(t testing.TB) {
+	c.makeFolder(t, "fire")
+	l := c.newLaptop(t, "nextcloudcmd", 0, "fire")
+	l.writeFile("a.jpg", 1, 100_000)
+	l.writeFile("in/b.jpg", 2, 100_000)
+	l.mustSync()
+	c.waitUntilReplicated(0)
 
 	c.boxes[0].Kill()
-	burnt := time.Now()
-	l.leadTo(c.boxes[1])
-	asked := l.goOn()
-	testtier.Limit(t, "sync resumed", time.Since(burnt), 15*time.Second)
-	if asked.transfers() != 0 {
-		t.Errorf("the sync transferred files again: %q", asked)
+	lostAt := time.Now()
+	l.setTarget(c.boxes[1])
+	reqs := l.syncUntilSuccess()
+	testtier.CheckLimit(t, "sync resumed", time.Since(lostAt), 15*time.Second)
+	if reqs.countTransfers() != 0 {
+		t.Errorf("the sync transferred files again: %q", reqs)
 	}
 
-	l.write("c.jpg", 3, 100_000)
-	l.goOn()
-	own := l.files()
+	l.writeFile("c.jpg", 3, 100_000)
+	l.syncUntilSuccess()
+	localFiles := l.fileHashes()
 	c.boxes[1].Stop()
 	c.boxes[2].Stop()
-	c.start(0)
-	l.leadTo(c.boxes[0])
-	if _, err := l.try(); err == nil {
+	c.restartBox(0)
+	l.setTarget(c.boxes[0])
+	if _, err := l.trySync(); err == nil {
 		t.Error("a run at a house that is alone succeeded")
 	}
-	l.want("after a run at a house that is alone", own)
+	l.wantFiles("after a run at a house that is alone", localFiles)
 
-	c.start(1)
-	if asked := l.goOn(); asked.transfers() != 0 {
-		t.Errorf("with two houses together: %q; want no bytes", asked)
+	c.restartBox(1)
+	if reqs := l.syncUntilSuccess(); reqs.countTransfers() != 0 {
+		t.Errorf("with two houses together: %q; want no bytes", reqs)
 	}
-	l.want("with two houses together", own)
+	l.wantFiles("with two houses together", localFiles)
 }
 
-// TestAnOpenAppGoesOnAtAHouseAlone: a laptop sends a photo to a house that is alone, which then burns. The
+// TestSyncApps_ReuploadAfterPartitionedHouseIsLost: a laptop sends a photo to a house that is alone, which then burns. The
 // laptop has the only copy, and sends it again, whether the app was closed in between or not.
-func TestAnOpenAppGoesOnAtAHouseAlone(t *testing.T) {
+func TestSyncApps_ReuploadAfterPartitionedHouseIsLost(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
-	var laptops []*laptop
+	var laptops []*syncLaptop
 	for _, name := range []string{"open", "closed"} {
-		c.make(t, name)
-		l := c.laptop(t, map[string]string{"open": "nextcloudcmd", "closed": "owncloudcmd"}[name], 0, name)
-		l.keepCookies()
-		l.write("before.jpg", 1, 50_000)
-		l.sync()
+		c.makeFolder(t, name)
+		l := c.newLaptop(t, map[string]string{"open": "nextcloudcmd", "closed": "owncloudcmd"}[name], 0, name)
+		l.resetCookieJar()
+		l.writeFile("before.jpg", 1, 50_000)
+		l.mustSync()
 		laptops = append(laptops, l)
 	}
-	c.awaitSafe(0)
+	c.waitUntilReplicated(0)
 
 	c.boxes[1].Stop()
 	c.boxes[2].Stop()
 	for _, l := range laptops {
-		l.write("alone.jpg", 2, 50_000)
-		l.goOn()
-		l.write("later/alone.jpg", 3, 50_000)
-		if asked := l.sync(); asked.count("PUT ") != 1 {
-			t.Errorf("the second photo at a house that is alone: %q", asked)
+		l.writeFile("alone.jpg", 2, 50_000)
+		l.syncUntilSuccess()
+		l.writeFile("later/alone.jpg", 3, 50_000)
+		if reqs := l.mustSync(); reqs.countPrefix("PUT ") != 1 {
+			t.Errorf("the second photo at a house that is alone: %q", reqs)
 		}
 	}
-	c.want(0, "open/later/alone.jpg", drawnSum(3, 50_000))
+	c.wantFile(0, "open/later/alone.jpg", seededHash(3, 50_000))
 
 	c.boxes[0].Kill()
-	c.start(1)
-	c.start(2)
-	laptops[1].keepCookies()
+	c.restartBox(1)
+	c.restartBox(2)
+	laptops[1].resetCookieJar()
 	for i, l := range laptops {
-		own := l.files()
-		l.leadTo(c.boxes[1])
-		l.goOn()
-		l.want("after the fire", own)
-		c.want(2, []string{"open", "closed"}[i]+"/later/alone.jpg", drawnSum(3, 50_000))
+		localFiles := l.fileHashes()
+		l.setTarget(c.boxes[1])
+		l.syncUntilSuccess()
+		l.wantFiles("after the fire", localFiles)
+		c.wantFile(2, []string{"open", "closed"}[i]+"/later/alone.jpg", seededHash(3, 50_000))
 	}
 }

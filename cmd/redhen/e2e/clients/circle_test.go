@@ -19,30 +19,30 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-func TestMain(m *testing.M) { os.Exit(boxproc.WithProgram(m.Run)) }
+func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithProgram(m.Run)) }
 
 // Patience with slow machines. Tests that state a bound have one of their own.
 const (
-	patience    = 3 * time.Minute
-	runPatience = 8 * time.Minute // for one run of a program, with a thousand files
-	lastWords   = time.Minute     // before go test ends all: then tests end by themselves, and say where they are
-	lookEvery   = 100 * time.Millisecond
+	waitTimeout      = 3 * time.Minute
+	clientRunTimeout = 8 * time.Minute // for one run of a program, with a thousand files
+	deadlineMargin   = time.Minute     // before go test ends all: then tests end by themselves, and say where they are
+	pollInterval     = 100 * time.Millisecond
 )
 
 // The person whose files the tests write: an account without a box.
 const (
-	person   = "mia"
-	password = "mia likes good eggs"
+	testUser     = "mia"
+	testPassword = "mia likes good eggs"
 )
 
-// circle is a circle of boxes on this machine, each in a house of its own.
-type circle struct {
+// testCircle is a circle of boxes on this machine, each in a house of its own.
+type testCircle struct {
 	t     testing.TB
 	ctx   context.Context // ends with the test, or a while before go test runs out of time
 	dir   string
 	boxes []*boxproc.Box
 
-	secret string // the person's device password, for programs
+	appPassword string // the person's device password, for programs
 }
 
 // houseNames are those of the boxes, in order.
@@ -51,21 +51,21 @@ func houseNames() []string { return []string{"Mill Lane", "Oak Street", "Elm Roa
 func boxNames() []string { return []string{"hen", "finch", "wren"} }
 
 // newCircle founds a circle of n boxes and waits until it says that all is safe.
-func newCircle(t testing.TB, n int) *circle {
+func newCircle(t testing.TB, n int) *testCircle {
 	t.Helper()
-	c := newBoxes(t, t.TempDir(), n)
-	c.found()
-	c.awaitSafe(0)
+	c := startUnclaimedBoxes(t, t.TempDir(), n)
+	c.bootstrap()
+	c.waitUntilReplicated(0)
 	return c
 }
 
-// newBoxes starts fresh boxes with states below dir.
-func newBoxes(t testing.TB, dir string, n int) *circle {
+// startUnclaimedBoxes starts fresh boxes with states below dir.
+func startUnclaimedBoxes(t testing.TB, dir string, n int) *testCircle {
 	t.Helper()
-	c := &circle{t: t, ctx: untilLate(t), dir: dir, boxes: make([]*boxproc.Box, n)}
-	t.Cleanup(c.end)
+	c := &testCircle{t: t, ctx: contextBeforeDeadline(t), dir: dir, boxes: make([]*boxproc.Box, n)}
+	t.Cleanup(c.stopAndCheckLogs)
 	for i := range n {
-		b, err := boxproc.New(c.ctx, os.Getenv(boxproc.ProgramVariable), dir, fmt.Sprint("box-", i+1))
+		b, err := boxproc.StartOnFreePorts(c.ctx, os.Getenv(boxproc.ProgramEnvVar), dir, fmt.Sprint("box-", i+1))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,8 +74,8 @@ func newBoxes(t testing.TB, dir string, n int) *circle {
 	return c
 }
 
-// untilLate is the context of a test that ends early enough to say where the test is.
-func untilLate(t testing.TB) context.Context {
+// contextBeforeDeadline is the context of a test that ends early enough to say where the test is.
+func contextBeforeDeadline(t testing.TB) context.Context {
 	t.Helper()
 	test, ok := t.(*testing.T)
 	if !ok {
@@ -85,65 +85,67 @@ func untilLate(t testing.TB) context.Context {
 	if !ok {
 		return t.Context()
 	}
-	ctx, end := context.WithDeadline(t.Context(), deadline.Add(-lastWords))
-	t.Cleanup(end)
+	ctx, cancel := context.WithDeadline(t.Context(), deadline.Add(-deadlineMargin))
+	t.Cleanup(cancel)
 	return ctx
 }
 
-// end ends all boxes, looks for what the race detector said, and, when the test
+// stopAndCheckLogs ends all boxes, looks for what the race detector said, and, when the test
 // failed, shows the end of every log.
-func (c *circle) end() {
+func (c *testCircle) stopAndCheckLogs() {
 	boxproc.StopAll(c.boxes...)
 	for _, b := range c.boxes {
 		if b == nil {
 			continue
 		}
-		said, err := os.ReadFile(b.Log)
+		logText, err := os.ReadFile(b.LogFile)
 		if err != nil {
 			c.t.Error(err)
 		}
 		for _, bad := range []string{"DATA RACE", "panic:", "fatal error:"} {
-			if at := strings.Index(string(said), bad); at >= 0 {
-				c.t.Errorf("%s: %s", b.Log, said[at:min(len(said), at+4000)])
+			if at := strings.Index(string(logText), bad); at >= 0 {
+				c.t.Errorf("%s: %s", b.LogFile, logText[at:min(len(logText), at+4000)])
 			}
 		}
 		if c.t.Failed() {
-			c.t.Logf("%s ends:\n%s", filepath.Base(b.Log), boxproc.LastWords(b.Log, 12))
+			c.t.Logf("%s ends:\n%s", filepath.Base(b.LogFile), boxproc.LogTail(b.LogFile, 12))
 		}
 	}
 }
 
-// found makes one circle of the boxes, with the person's account.
-func (c *circle) found() {
+// bootstrap makes one circle of the boxes, with the person's account.
+func (c *testCircle) bootstrap() {
 	c.t.Helper()
 	keepers := []string{"anna", "bela", "cleo"}
-	ctx, end := context.WithTimeout(c.ctx, patience)
-	defer end()
-	keeper := func(i int) api.Keeper { return api.Keeper{Login: keepers[i], Password: password} }
+	ctx, cancel := context.WithTimeout(c.ctx, waitTimeout)
+	defer cancel()
+	keeper := func(i int) api.KeeperCredentials {
+		return api.KeeperCredentials{Login: keepers[i], Password: testPassword}
+	}
 	first := c.boxes[0]
-	err := first.Found(ctx, api.Found{Circle: "Hens", House: houseNames()[0], Box: boxNames()[0], Keeper: keeper(0)})
+	err := first.CreateCircle(ctx, api.CreateCircleRequest{Circle: "Hens", House: houseNames()[0], Box: boxNames()[0], Keeper: keeper(0)})
 	for i := 1; err == nil && i < len(c.boxes); i++ {
 		var ticket api.Ticket
-		if ticket, err = first.InviteBox(ctx, api.BoxInvite{Waived: true}); err == nil {
-			join := api.Join{Ticket: ticket.Text, House: houseNames()[i], Box: boxNames()[i], Keeper: keeper(i)}
-			err = c.boxes[i].Join(ctx, join, func(api.Step) {})
+		if ticket, err = first.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true}); err == nil {
+			join := api.JoinRequest{Ticket: ticket.Text, House: houseNames()[i], Box: boxNames()[i], Keeper: keeper(i)}
+			err = c.boxes[i].JoinCircle(ctx, join, func(api.JoinProgress) {})
 		}
 	}
 	if err == nil {
-		_, err = first.AddAccount(ctx, api.NewAccount{Login: person, FullName: "Mia", Password: password})
+		_, err = first.AddAccount(ctx, api.AddAccountRequest{Login: testUser, FullName: "Mia", Password: testPassword})
 	}
-	var device api.Device
+	var device api.AppPassword
 	if err == nil {
-		device, err = first.AddDevice(ctx, person, "all her programs")
+		device, err = first.AddAppPassword(ctx, testUser, "all her programs")
 	}
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.secret = device.Password
+	c.appPassword = device.Password
 }
 
-// start starts a box that ended on the state and the ports that it had.
-func (c *circle) start(i int) {
+// restartBox starts a box that ended on the state and the ports that it had.
+func (c *testCircle) restartBox(i int) {
 	c.t.Helper()
 	b, err := boxproc.Start(c.ctx, c.boxes[i].Config)
 	if err != nil {
@@ -152,8 +154,8 @@ func (c *circle) start(i int) {
 	c.boxes[i] = b
 }
 
-// report asks a box how everything is.
-func (c *circle) report(i int) status.Report {
+// statusReport asks a box how everything is.
+func (c *testCircle) statusReport(i int) status.Report {
 	c.t.Helper()
 	r, err := c.boxes[i].Status(c.ctx)
 	if err != nil {
@@ -162,38 +164,38 @@ func (c *circle) report(i int) status.Report {
 	return r
 }
 
-// awaitSafe waits until a box says that every house has everything.
-func (c *circle) awaitSafe(i int) status.Report {
+// waitUntilReplicated waits until a box says that every house has everything.
+func (c *testCircle) waitUntilReplicated(i int) status.Report {
 	c.t.Helper()
-	return c.await(i, "everything is safe", func(r status.Report) bool {
-		whole := !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return !s.Complete() })
-		return whole && len(r.Houses) == len(c.boxes) && len(r.Spaces) == len(c.boxes)+2 &&
-			(r.Settled() || len(c.boxes) == 1)
+	return c.waitForStatus(i, "everything is safe", func(r status.Report) bool {
+		complete := !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return !s.IsComplete() })
+		return complete && len(r.Houses) == len(c.boxes) && len(r.Spaces) == len(c.boxes)+2 &&
+			(r.IsFullyReplicated() || len(c.boxes) == 1)
 	})
 }
 
-// await waits until a box reports what is wanted.
-func (c *circle) await(i int, what string, enough func(status.Report) bool) status.Report {
+// waitForStatus waits until a box reports what is wanted.
+func (c *testCircle) waitForStatus(i int, what string, cond func(status.Report) bool) status.Report {
 	c.t.Helper()
 	var last status.Report
-	c.wait(what, func(ctx context.Context) error {
+	c.eventually(what, func(ctx context.Context) error {
 		r, err := c.boxes[i].Status(ctx)
 		if err != nil {
 			return err
 		}
-		if last = r; !enough(r) {
-			return fmt.Errorf("%s says: %s", boxNames()[i], boxproc.Tell(r))
+		if last = r; !cond(r) {
+			return fmt.Errorf("%s says: %s", boxNames()[i], boxproc.FormatStatus(r))
 		}
 		return nil
 	})
 	return last
 }
 
-// wait tries until it works.
-func (c *circle) wait(what string, try func(context.Context) error) {
+// eventually tries until it works.
+func (c *testCircle) eventually(what string, try func(context.Context) error) {
 	c.t.Helper()
-	ctx, end := context.WithTimeout(c.ctx, patience)
-	defer end()
+	ctx, cancel := context.WithTimeout(c.ctx, waitTimeout)
+	defer cancel()
 	var last error // the answer to a question that was broken off says nothing
 	for {
 		err := try(ctx)
@@ -204,28 +206,28 @@ func (c *circle) wait(what string, try func(context.Context) error) {
 			last = err
 		}
 		select {
-		case <-time.After(lookEvery): // a real process
+		case <-time.After(pollInterval): // a real process
 		case <-ctx.Done():
 			c.t.Fatalf("waited until %s: %v\n%v", what, ctx.Err(), last)
 		}
 	}
 }
 
-// says is what a person reads who asks a box by the command line.
-func (c *circle) says(i int) string {
+// statusOutput is what a person reads who asks a box by the command line.
+func (c *testCircle) statusOutput(i int) string {
 	c.t.Helper()
-	out, err := exec.CommandContext(c.ctx, os.Getenv(boxproc.ProgramVariable), "--state", c.boxes[i].Dir, "status").CombinedOutput()
+	out, err := exec.CommandContext(c.ctx, os.Getenv(boxproc.ProgramEnvVar), "--state", c.boxes[i].StateDir, "status").CombinedOutput()
 	if err != nil {
 		c.t.Fatalf("redhen status: %v\n%s", err, out)
 	}
 	return string(out)
 }
 
-// do runs a program in an empty home directory, and returns what it prints.
-func do(t testing.TB, home, stdin, name string, args ...string) (string, error) {
+// runProgram runs a program in an empty home directory, and returns what it prints.
+func runProgram(t testing.TB, home, stdin, name string, args ...string) (string, error) {
 	t.Helper()
-	ctx, end := context.WithTimeout(untilLate(t), runPatience)
-	defer end()
+	ctx, cancel := context.WithTimeout(contextBeforeDeadline(t), clientRunTimeout)
+	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir, cmd.Stdin = home, strings.NewReader(stdin)
 	cmd.Env = append(os.Environ(), "HOME="+home, "XDG_CONFIG_HOME="+home, "RCLONE_CONFIG="+os.DevNull, "LC_ALL=C.UTF-8")

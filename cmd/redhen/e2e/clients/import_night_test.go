@@ -21,36 +21,36 @@ import (
 func BenchmarkImportMemory(t *testing.B) {
 	const photos = 2000
 	dir := t.TempDir()
-	importertest.HEIC(t, dir, photos, min(40, photos), 4032, 3024)
+	importertest.WriteHEICPhotos(t, dir, photos, min(40, photos), 4032, 3024)
 	c := newCircle(t, 1)
-	idle, begun, ended := residentWithChildren(c.boxes[0].PID()), time.Now(), make(chan string, 1)
+	idle, begun, ended := processTreeRSS(c.boxes[0].PID()), time.Now(), make(chan string, 1)
 	go func() {
-		said, _ := c.imports("", "--yes", dir)
-		ended <- said
+		output, _ := c.runImport("", "--yes", dir)
+		ended <- output
 	}()
 	peak, tick := idle, time.NewTicker(20*time.Millisecond)
 	defer tick.Stop()
 	for ; len(ended) == 0; <-tick.C {
-		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
+		peak = max(peak, processTreeRSS(c.boxes[0].PID()))
 	}
-	said := <-ended
-	first, _, _ := strings.Cut(said, "\n")
+	output := <-ended
+	first, _, _ := strings.Cut(output, "\n")
 	t.Logf("%s In %.0f s; resident: %d MB before, at most %d MB", first, time.Since(begun).Seconds(), idle/1e6, peak/1e6)
-	var prints int64
-	for grew, end := time.Now(), time.Now().Add(time.Minute); time.Since(grew) < 15*time.Second && time.Now().Before(end); <-tick.C {
-		peak = max(peak, residentWithChildren(c.boxes[0].PID()))
-		if now := bytesIn(filepath.Join(c.boxes[0].Dir, statedir.Prints)); now != prints {
-			prints, grew = now, time.Now()
+	var thumbnailBytes int64
+	for lastGrowth, deadline := time.Now(), time.Now().Add(time.Minute); time.Since(lastGrowth) < 15*time.Second && time.Now().Before(deadline); <-tick.C {
+		peak = max(peak, processTreeRSS(c.boxes[0].PID()))
+		if now := dirSize(filepath.Join(c.boxes[0].StateDir, statedir.ThumbnailsDir)); now != thumbnailBytes {
+			thumbnailBytes, lastGrowth = now, time.Now()
 		}
 	}
-	t.Logf("with up to a minute more, in which prints were made (%d kB): at most %d MB", prints/1e3, peak/1e6)
-	if n, err := c.photosHeld(c.ctx); n != photos {
-		t.Errorf("%d came (%v):\n%s", n, err, said)
+	t.Logf("with up to a minute more, in which prints were made (%d kB): at most %d MB", thumbnailBytes/1e3, peak/1e6)
+	if n, err := c.countPhotos(c.ctx); n != photos {
+		t.Errorf("%d came (%v):\n%s", n, err, output)
 	}
-	testtier.Limit(t, "peak", int64(peak), 512e6)
+	testtier.CheckLimit(t, "peak", int64(peak), 512e6)
 }
 
-func bytesIn(dir string) (bytes int64) {
+func dirSize(dir string) (bytes int64) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil {
@@ -60,8 +60,8 @@ func bytesIn(dir string) (bytes int64) {
 	return bytes
 }
 
-// residentWithChildren is in bytes; a process that has just ended has none.
-func residentWithChildren(pid int) (bytes int64) {
+// processTreeRSS is in bytes; a process that has just ended has none.
+func processTreeRSS(pid int) (bytes int64) {
 	statm, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	var size, pages int64
 	fmt.Sscan(string(statm), &size, &pages)
@@ -71,7 +71,7 @@ func residentWithChildren(pid int) (bytes int64) {
 		children, _ := os.ReadFile(list)
 		for child := range strings.FieldsSeq(string(children)) {
 			n, _ := strconv.Atoi(child)
-			bytes += residentWithChildren(n)
+			bytes += processTreeRSS(n)
 		}
 	}
 	return bytes

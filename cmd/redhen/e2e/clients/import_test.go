@@ -20,33 +20,33 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// imports runs redhen import for the person, and returns what it says and its exit code.
-func (c *circle) imports(input string, args ...string) (string, int) {
-	said, err := do(c.t, c.dir, input, os.Getenv(boxproc.ProgramVariable), append([]string{"--state", c.boxes[0].Dir, "import", "--for", person}, args...)...)
-	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
-		return said, ended.ExitCode()
+// runImport runs redhen import for the person, and returns what it says and its exit code.
+func (c *testCircle) runImport(input string, args ...string) (string, int) {
+	output, err := runProgram(c.t, c.dir, input, os.Getenv(boxproc.ProgramEnvVar), append([]string{"--state", c.boxes[0].StateDir, "import", "--for", testUser}, args...)...)
+	if exitErr, ok := errors.AsType[*exec.ExitError](err); ok {
+		return output, exitErr.ExitCode()
 	}
 	if err != nil {
 		c.t.Error(err)
 	}
-	return said, 0
+	return output, 0
 }
 
-func (c *circle) importSays(want string, wantCode int, input string, args ...string) string {
+func (c *testCircle) wantImportOutput(want string, wantCode int, input string, args ...string) string {
 	c.t.Helper()
-	said, code := c.imports(input, args...)
-	if code != wantCode || !strings.Contains(said, want) {
-		c.t.Fatalf("import %q ends with %d, want %d and %q:\n%s", args, code, wantCode, want, said)
+	output, code := c.runImport(input, args...)
+	if code != wantCode || !strings.Contains(output, want) {
+		c.t.Fatalf("import %q ends with %d, want %d and %q:\n%s", args, code, wantCode, want, output)
 	}
-	return said
+	return output
 }
 
-func (c *circle) photosHeld(ctx context.Context) (n int, err error) {
-	err = c.boxes[0].Photos(person).Held(ctx, func(importer.Held) { n++ })
+func (c *testCircle) countPhotos(ctx context.Context) (n int, err error) {
+	err = c.boxes[0].NewImportClient(testUser).WalkExisting(ctx, func(importer.ExistingFile) { n++ })
 	return n, err
 }
 
-func TestATakeoutWithAPulledPlugEqualsOneWithout(t *testing.T) {
+func TestImport_ResumesTakeoutAfterCrash(t *testing.T) {
 	t.Parallel()
 	const photos = 500
 	dir := filepath.Join(t.TempDir(), "takeout")
@@ -56,60 +56,60 @@ func TestATakeoutWithAPulledPlugEqualsOneWithout(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	calm, pulled := newCircle(t, 1), newCircle(t, 1)
-	calm.importSays("500 photos, 2009 to 2015", 1, "no\n", dir)
-	if n, err := calm.photosHeld(calm.ctx); n > 0 || err != nil {
+	uninterrupted, crashed := newCircle(t, 1), newCircle(t, 1)
+	uninterrupted.wantImportOutput("500 photos, 2009 to 2015", 1, "no\n", dir)
+	if n, err := uninterrupted.countPhotos(uninterrupted.ctx); n > 0 || err != nil {
 		t.Fatalf("without a yes %d came: %v", n, err)
 	}
-	calm.importSays("500 came in.", 0, "yes\n", dir)
+	uninterrupted.wantImportOutput("500 came in.", 0, "yes\n", dir)
 
 	ended := make(chan int, 1)
 	go func() {
-		_, code := pulled.imports("", "--yes", dir)
+		_, code := crashed.runImport("", "--yes", dir)
 		ended <- code
 	}()
 	for n := 0; n < photos/5 && len(ended) == 0; {
-		n, _ = pulled.photosHeld(pulled.ctx)
+		n, _ = crashed.countPhotos(crashed.ctx)
 	}
-	pulled.boxes[0].Kill()
+	crashed.boxes[0].Kill()
 	if code := <-ended; code != 1 {
 		t.Fatalf("the plug was pulled, and the command ends with %d", code)
 	}
-	pulled.start(0)
-	pulled.awaitSafe(0)
-	said := pulled.importSays("are here already.", 0, "", "--yes", dir)
-	t.Log(said)
+	crashed.restartBox(0)
+	crashed.waitUntilReplicated(0)
+	output := crashed.wantImportOutput("are here already.", 0, "", "--yes", dir)
+	t.Log(output)
 
-	want, got := calm.tree(0, "Photos"), pulled.tree(0, "Photos")
+	want, got := uninterrupted.hashRemoteTree(0, "Photos"), crashed.hashRemoteTree(0, "Photos")
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-without +with a pulled plug:\n%s", diff)
 	}
-	where := map[sum]string{}
+	pathByHash := map[fileHash]string{}
 	for at, s := range got {
-		where[s] = at
+		pathByHash[s] = at
 	}
 	for _, s := range shots {
-		if at := where[sumOf(string(s.Bytes))]; !strings.HasPrefix(at, s.Taken.Format("Photos/2006/01/")) {
-			t.Errorf("the photo of %v is at %q", s.Taken, at)
+		if at := pathByHash[hashString(string(s.Bytes))]; !strings.HasPrefix(at, s.TakenAt.Format("Photos/2006/01/")) {
+			t.Errorf("the photo of %v is at %q", s.TakenAt, at)
 		}
 	}
 
-	pulled.importSays("500 were removed.", 0, "", "--undo", regexp.MustCompile(`--undo (\w+)`).FindStringSubmatch(said)[1])
-	if left := pulled.tree(0, "Photos"); len(left) > 0 {
+	crashed.wantImportOutput("500 were removed.", 0, "", "--undo", regexp.MustCompile(`--undo (\w+)`).FindStringSubmatch(output)[1])
+	if left := crashed.hashRemoteTree(0, "Photos"); len(left) > 0 {
 		t.Errorf("after the undoing there is %v", left)
 	}
-	flipped := importertest.Zip(map[string][]byte{"bad.jpg": importertest.Photo(1, 3<<20, time.Time{}), "good.jpg": importertest.Photo(2, 100, time.Time{})})
+	flipped := importertest.Zip(map[string][]byte{"bad.jpg": importertest.FakeJPEG(1, 3<<20, time.Time{}), "good.jpg": importertest.FakeJPEG(2, 100, time.Time{})})
 	flipped[2<<20]++
 	if err := os.WriteFile(dir+".zip", flipped, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	pulled.importSays("takeout.zip/bad.jpg: The zip is damaged", 1, "", "--yes", dir+".zip")
-	if n, err := pulled.photosHeld(pulled.ctx); n != 1 {
+	crashed.wantImportOutput("takeout.zip/bad.jpg: The zip is damaged", 1, "", "--yes", dir+".zip")
+	if n, err := crashed.countPhotos(crashed.ctx); n != 1 {
 		t.Errorf("of a good and a damaged photo %d came: %v", n, err)
 	}
 }
 
-func TestTheCommandNamesAMissingPartAndLaterGivesItsDates(t *testing.T) {
+func TestImport_ReportsMissingPartAndAppliesDatesLater(t *testing.T) {
 	t.Parallel()
 	const photo = "Takeout/Google Photos/Photos from 2014/a.jpg"
 	dir, c := t.TempDir(), newCircle(t, 1)
@@ -118,11 +118,11 @@ func TestTheCommandNamesAMissingPartAndLaterGivesItsDates(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	add("002", photo, importertest.Photo(1, 100, time.Time{}))
-	c.importSays("Part 001 of the export is missing.", 0, "yes\n", dir)
-	add("001", photo+".json", importertest.Note("a.jpg", time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)))
-	c.importSays("One got the date", 0, "yes\n", dir)
-	if said := c.importSays("no second house yet", 0, "", dir); strings.Contains(said, "the date") {
-		t.Errorf("the date was not kept:\n%s", said)
+	add("002", photo, importertest.FakeJPEG(1, 100, time.Time{}))
+	c.wantImportOutput("Part 001 of the export is missing.", 0, "yes\n", dir)
+	add("001", photo+".json", importertest.TakeoutSidecar("a.jpg", time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)))
+	c.wantImportOutput("One got the date", 0, "yes\n", dir)
+	if output := c.wantImportOutput("no second house yet", 0, "", dir); strings.Contains(output, "the date") {
+		t.Errorf("the date was not kept:\n%s", output)
 	}
 }

@@ -36,8 +36,8 @@ import (
 
 // mailServer is Debian's aiosmtpd, at three ports.
 type mailServer struct {
-	dir, cert               string
-	startTLS, direct, plain string
+	dir, certPEM                                 string
+	startTLSAddr, implicitTLSAddr, plaintextAddr string
 }
 
 func newMailServer(t testing.TB) *mailServer {
@@ -47,9 +47,9 @@ func newMailServer(t testing.TB) *mailServer {
 		t.Fatal("python3-aiosmtpd is not installed on this machine")
 	}
 	m := &mailServer{dir: t.TempDir()}
-	m.certify(t)
+	m.writeCertificate(t)
 	args := []string{"testdata/mailserver.py", m.dir}
-	for _, at := range []*string{&m.startTLS, &m.direct, &m.plain} {
+	for _, at := range []*string{&m.startTLSAddr, &m.implicitTLSAddr, &m.plaintextAddr} {
 		port, err := boxproc.FreePort()
 		if err != nil {
 			t.Fatal(err)
@@ -63,26 +63,26 @@ func newMailServer(t testing.TB) *mailServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { input.Close(); cmd.Wait() })
-	if said, err := bufio.NewReader(output).ReadString('\n'); said != "ready\n" {
-		t.Fatalf("the mail server says %q, %v", said, err)
+	if line, err := bufio.NewReader(output).ReadString('\n'); line != "ready\n" {
+		t.Fatalf("the mail server says %q, %v", line, err)
 	}
 	return m
 }
 
-func (m *mailServer) certify(t testing.TB) {
+func (m *mailServer) writeCertificate(t testing.TB) {
 	key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
-	own := &x509.Certificate{DNSNames: []string{"localhost"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
-	cert, err := x509.CreateCertificate(rand.Reader, own, own, key.Public(), key)
-	secret, unwritten := x509.MarshalPKCS8PrivateKey(key)
-	m.cert = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}))
-	if err := errors.Join(err, unwritten, os.WriteFile(filepath.Join(m.dir, "cert.pem"), []byte(m.cert), 0o600),
-		os.WriteFile(filepath.Join(m.dir, "key.pem"), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}), 0o600)); err != nil {
+	template := &x509.Certificate{DNSNames: []string{"localhost"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	keyDER, marshalErr := x509.MarshalPKCS8PrivateKey(key)
+	m.certPEM = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}))
+	if err := errors.Join(err, marshalErr, os.WriteFile(filepath.Join(m.dir, "cert.pem"), []byte(m.certPEM), 0o600),
+		os.WriteFile(filepath.Join(m.dir, "key.pem"), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// take returns subject and text of what has come since it was asked last.
-func (m *mailServer) take(t testing.TB) (letters []string) {
+// takeMessages returns subject and text of what has come since it was asked last.
+func (m *mailServer) takeMessages(t testing.TB) (messages []string) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(m.dir, "mail/new/*")) // the pattern is a good one
 	for _, file := range files {
@@ -95,17 +95,17 @@ func (m *mailServer) take(t testing.TB) (letters []string) {
 			t.Fatal(err)
 		}
 		subject, err := new(mime.WordDecoder).DecodeHeader(msg.Header.Get("Subject"))
-		text, unread := io.ReadAll(quotedprintable.NewReader(msg.Body))
-		if err != nil || unread != nil {
-			t.Fatal(err, unread)
+		text, readErr := io.ReadAll(quotedprintable.NewReader(msg.Body))
+		if err != nil || readErr != nil {
+			t.Fatal(err, readErr)
 		}
-		letters = append(letters, msg.Header.Get("X-RcptTo")+" "+subject+"\n"+string(text))
+		messages = append(messages, msg.Header.Get("X-RcptTo")+" "+subject+"\n"+string(text))
 	}
-	return letters
+	return messages
 }
 
-// atThePages returns what sends a form as a keeper does, and gives the page that comes.
-func (c *circle) atThePages(box int, login string) func(path string, fields ...string) string {
+// formPoster returns what sends a form as a keeper does, and gives the page that comes.
+func (c *testCircle) formPoster(box int, login string) func(path string, fields ...string) string {
 	jar, _ := cookiejar.New(nil) // never fails
 	post := func(path string, fields ...string) string {
 		c.t.Helper()
@@ -123,84 +123,84 @@ func (c *circle) atThePages(box int, login string) func(path string, fields ...s
 		page, _ := io.ReadAll(resp.Body) // a part lacks what is looked for
 		return html.UnescapeString(string(page))
 	}
-	post("/login", "login", login, "password", password)
+	post("/login", "login", login, "password", testPassword)
 	return post
 }
 
 // A real mail server gets exactly two messages for a house that burns and is replaced. An hour is a second here.
-func TestTheCircleCallsItsKeeper(t *testing.T) {
+func TestAlertMail_SentOnceForOutageAndOnceForRecovery(t *testing.T) {
 	t.Parallel()
 	m := newMailServer(t)
 	c := newCircle(t, 3)
-	anna := c.atThePages(0, "anna")
-	c.setsUpMail(m, anna)
+	anna := c.formPoster(0, "anna")
+	c.configureMail(m, anna)
 	for i := range c.boxes {
 		c.boxes[i].Stop()
-		c.boxes[i].Flags = []string{"--alarm-hour", "1s"}
-		c.start(i)
+		c.boxes[i].ExtraFlags = []string{"--alarm-hour", "1s"}
+		c.restartBox(i)
 	}
-	c.awaitSafe(0)
-	c.watchesFigures(anna)
+	c.waitUntilReplicated(0)
+	c.checkMetricsPassword(anna)
 	anna("/me/tell", "mail", "anna@example.org")
 
 	c.boxes[2].Kill()
-	next := func(what string) (letters []string) {
-		c.wait(what, func(context.Context) error {
-			if letters = m.take(t); len(letters) == 0 {
+	waitForMail := func(what string) (messages []string) {
+		c.eventually(what, func(context.Context) error {
+			if messages = m.takeMessages(t); len(messages) == 0 {
 				return errors.New("no mail")
 			}
 			return nil
 		})
-		return letters
+		return messages
 	}
-	letters := next("the house is missed")
-	fresh, err := boxproc.New(c.ctx, os.Getenv(boxproc.ProgramVariable), c.dir, "box-4")
+	messages := waitForMail("the house is missed")
+	fresh, err := boxproc.StartOnFreePorts(c.ctx, os.Getenv(boxproc.ProgramEnvVar), c.dir, "box-4")
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.boxes[2] = fresh
-	ticket, err := c.boxes[0].InviteBox(c.ctx, api.BoxInvite{Waived: true})
+	ticket, err := c.boxes[0].InviteBox(c.ctx, api.InviteBoxRequest{AutoApprove: true})
 	if err == nil {
-		err = fresh.Join(c.ctx, api.Join{Ticket: ticket.Text, House: "Dale Farm", Box: "dale", Keeper: api.Keeper{Login: "cleo", Password: password}}, func(api.Step) {})
+		err = fresh.JoinCircle(c.ctx, api.JoinRequest{Ticket: ticket.Text, House: "Dale Farm", Box: "dale", Keeper: api.KeeperCredentials{Login: "cleo", Password: testPassword}}, func(api.JoinProgress) {})
 	}
 	for _, keeper := range []string{"anna", "bela"} {
 		if err == nil {
-			_, err = c.boxes[0].Gone(c.ctx, api.Gone{Box: "wren", Replacement: "dale", Keeper: keeper, Password: password, Confirm: "Elm Road"})
+			_, err = c.boxes[0].DeclareLost(c.ctx, api.DeclareLostRequest{Box: "wren", Replacement: "dale", Keeper: keeper, Password: testPassword, Confirm: "Elm Road"})
 		}
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	letters = append(letters, next("it is over")...)
-	c.awaitSafe(0)
+	messages = append(messages, waitForMail("it is over")...)
+	c.waitUntilReplicated(0)
 	boxproc.StopAll(c.boxes[:2]...)
-	letters = append(letters, m.take(t)...)
-	t.Log(strings.Join(letters, "\n"))
-	if len(letters) != 2 || !strings.HasPrefix(letters[0], "anna@example.org Hens: Elm Road has not been in reach") || !strings.HasPrefix(letters[1], "anna@example.org Hens: It is over.") {
-		t.Errorf("%d messages; want one that the house is away, and one that it is over", len(letters))
+	messages = append(messages, m.takeMessages(t)...)
+	t.Log(strings.Join(messages, "\n"))
+	if len(messages) != 2 || !strings.HasPrefix(messages[0], "anna@example.org Hens: Elm Road has not been in reach") || !strings.HasPrefix(messages[1], "anna@example.org Hens: It is over.") {
+		t.Errorf("%d messages; want one that the house is away, and one that it is over", len(messages))
 	}
 }
 
-// setsUpMail makes every mistake first.
-func (c *circle) setsUpMail(m *mailServer, post func(string, ...string) string) {
-	_, port, _ := strings.Cut(m.startTLS, ":")
-	for _, try := range []struct {
+// configureMail makes every mistake first.
+func (c *testCircle) configureMail(m *mailServer, post func(string, ...string) string) {
+	_, port, _ := strings.Cut(m.startTLSAddr, ":")
+	for _, tc := range []struct {
 		server, password, roots, want string
-		mails                         int
+		wantMails                     int
 	}{
-		{m.startTLS, "corn", "", "cannot prove that it is", 0},
-		{"smtps://" + m.direct, "corn", "", "cannot prove that it is", 0},
-		{"127.0.0.1:" + port, "corn", m.cert, "cannot prove that it is", 0},
-		{m.plain, "corn", m.cert, "does not encrypt at this port", 0},
-		{"smtps://" + m.plain, "corn", m.cert, "does not answer", 0},
-		{m.startTLS, "chaff", m.cert, "does not take the password", 0},
-		{m.startTLS, "", m.cert, "does not take the password", 0},
-		{"smtps://" + m.direct, "corn", m.cert, "can send mail now", 1},
-		{m.startTLS, "corn", m.cert, "can send mail now", 1},
+		{m.startTLSAddr, "corn", "", "cannot prove that it is", 0},
+		{"smtps://" + m.implicitTLSAddr, "corn", "", "cannot prove that it is", 0},
+		{"127.0.0.1:" + port, "corn", m.certPEM, "cannot prove that it is", 0},
+		{m.plaintextAddr, "corn", m.certPEM, "does not encrypt at this port", 0},
+		{"smtps://" + m.plaintextAddr, "corn", m.certPEM, "does not answer", 0},
+		{m.startTLSAddr, "chaff", m.certPEM, "does not take the password", 0},
+		{m.startTLSAddr, "", m.certPEM, "does not take the password", 0},
+		{"smtps://" + m.implicitTLSAddr, "corn", m.certPEM, "can send mail now", 1},
+		{m.startTLSAddr, "corn", m.certPEM, "can send mail now", 1},
 	} {
-		page := post("/me/tell/server", "mail-from", "box@example.org", "mail-server", try.server, "mail-password", try.password, "mail-roots", try.roots)
-		if got := m.take(c.t); !strings.Contains(page, try.want) || len(got) != try.mails || strings.Contains(page, "corn") {
-			c.t.Fatalf("%+v: %d mails, and the page says\n%s", try, len(got), page)
+		page := post("/me/tell/server", "mail-from", "box@example.org", "mail-server", tc.server, "mail-password", tc.password, "mail-roots", tc.roots)
+		if got := m.takeMessages(c.t); !strings.Contains(page, tc.want) || len(got) != tc.wantMails || strings.Contains(page, "corn") {
+			c.t.Fatalf("%+v: %d mails, and the page says\n%s", tc, len(got), page)
 		}
 	}
 	post("/me/tell", "mail", "nobody@example.org")
@@ -208,28 +208,28 @@ func (c *circle) setsUpMail(m *mailServer, post func(string, ...string) string) 
 		c.t.Errorf("to nobody:\n%s", page)
 	}
 	post("/me/tell", "mail", "")
-	if page := c.atThePages(1, person)("/me/tell/stop"); strings.Contains(page, "sends no more mail") {
+	if page := c.formPoster(1, testUser)("/me/tell/stop"); strings.Contains(page, "sends no more mail") {
 		c.t.Error("somebody without a box ends the mail of all")
 	}
 }
 
-// watchesFigures: their password opens them at another house, and nothing else.
-func (c *circle) watchesFigures(post func(string, ...string) string) {
+// checkMetricsPassword: their password opens them at another house, and nothing else.
+func (c *testCircle) checkMetricsPassword(post func(string, ...string) string) {
 	key := regexp.MustCompile(`id="key">(\w+)<`).FindStringSubmatch(post("/me/tell/figures"))
 	if key == nil {
 		c.t.Fatal("no password for the figures")
 	}
 	curl := func(login, path string) string {
-		out, _ := do(c.t, c.dir, "", testtier.Tool(c.t, "curl"), "-si", "-u", login, c.boxes[1].URL()+path)
+		out, _ := runProgram(c.t, c.dir, "", testtier.RequireTool(c.t, "curl"), "-si", "-u", login, c.boxes[1].URL()+path)
 		return out
 	}
-	c.wait("the figures are there", func(context.Context) error {
+	c.eventually("the figures are there", func(context.Context) error {
 		if out := curl("anna:"+key[1], "/metrics"); !strings.Contains(out, "\nredhen_safe 1") {
 			return errors.New(out)
 		}
 		return nil
 	})
-	for login, path := range map[string]string{"anna:" + key[1]: "/dav/anna/", person + ":" + c.secret: "/metrics", "anna:": "/metrics"} {
+	for login, path := range map[string]string{"anna:" + key[1]: "/dav/anna/", testUser + ":" + c.appPassword: "/metrics", "anna:": "/metrics"} {
 		if out := curl(login, path); !strings.HasPrefix(out, "HTTP/1.1 40") {
 			c.t.Errorf("%s at %s: %s", login, path, out)
 		}

@@ -21,17 +21,17 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 	c := newCircle(t, 1)
 	c.boxes[0].Stop()
 	capped := filepath.Join(t.TempDir(), "capped")
-	script := fmt.Sprintf("#!/bin/sh\nulimit -d %d\nexec '%s' \"$@\"\n", 450<<10, os.Getenv(boxproc.ProgramVariable))
+	script := fmt.Sprintf("#!/bin/sh\nulimit -d %d\nexec '%s' \"$@\"\n", 450<<10, os.Getenv(boxproc.ProgramEnvVar))
 	if err := os.WriteFile(capped+".new", []byte(script), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := do(t, t.TempDir(), "", "install", capped+".new", capped); err != nil { // no other test's child has it open for writing
+	if out, err := runProgram(t, t.TempDir(), "", "install", capped+".new", capped); err != nil { // no other test's child has it open for writing
 		t.Fatal(err, out)
 	}
 	c.boxes[0].Program = capped
-	c.start(0)
+	c.restartBox(0)
 
-	const book = "/remote.php/dav/addressbooks/users/" + person + "/Personal/"
+	const book = "/remote.php/dav/addressbooks/users/" + testUser + "/Personal/"
 	propfind := func(inner string) string { return `<propfind xmlns="DAV:"><prop>` + inner + `</prop></propfind>` }
 	for _, tc := range []struct {
 		name, method, path, body string
@@ -50,7 +50,7 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 			wg.Go(func() {
 				numbered := func(s string) string { return strings.Replace(s, "NUMBER", fmt.Sprint(i), 1) }
 				req, _ := http.NewRequestWithContext(c.ctx, tc.method, c.boxes[0].URL()+numbered(tc.path), strings.NewReader(numbered(tc.body))) // it is well-formed
-				req.SetBasicAuth(person, c.secret)
+				req.SetBasicAuth(testUser, c.appPassword)
 				req.Header.Set("Depth", "0")
 				if resp, err := http.DefaultClient.Do(req); err == nil {
 					codes[i] = resp.StatusCode
@@ -63,5 +63,5 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 			t.Errorf("%s: %v, want %d or 503", tc.name, codes, tc.want)
 		}
 	}
-	c.report(0)
+	c.statusReport(0)
 }

@@ -10,24 +10,24 @@ import (
 	"syscall"
 )
 
-// entered is the variable of the environment by which this program knows that it runs in
+// namespaceStatusEnv is the variable of the environment by which this program knows that it runs in
 // its own namespaces; its value says what they lack.
 const (
-	entered = "REDHEN_HOMES"
-	ready   = "ready"
+	namespaceStatusEnv = "REDHEN_HOMES"
+	statusReady        = "ready"
 )
 
 // Main runs the tests of a program once more, in namespaces of their own: networks, mounts
 // and processes. Where the machine gives none, they run as they are, and New fails them.
 func Main(tests func() int) int {
-	if os.Getenv(entered) != "" {
-		if err := furnish(); err != nil {
-			os.Setenv(entered, err.Error())
+	if os.Getenv(namespaceStatusEnv) != "" {
+		if err := setUpNamespaces(); err != nil {
+			os.Setenv(namespaceStatusEnv, err.Error())
 		}
 		return tests()
 	}
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
-	cmd.Env = append(os.Environ(), entered+"="+ready)
+	cmd.Env = append(os.Environ(), namespaceStatusEnv+"="+statusReady)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL,
@@ -39,7 +39,7 @@ func Main(tests func() int) int {
 	}
 	err := cmd.Start()
 	if err != nil {
-		os.Setenv(entered, "this machine gives no namespaces: "+err.Error())
+		os.Setenv(namespaceStatusEnv, "this machine gives no namespaces: "+err.Error())
 		return tests()
 	}
 	if err := cmd.Wait(); err != nil {
@@ -52,21 +52,21 @@ func Main(tests func() int) int {
 	return 0
 }
 
-// Missing says why there can be no homes, empty when there can be one.
-func Missing() string {
-	switch why := os.Getenv(entered); why {
-	case ready:
+// UnavailableReason says why there can be no homes, empty when there can be one.
+func UnavailableReason() string {
+	switch reason := os.Getenv(namespaceStatusEnv); reason {
+	case statusReady:
 		return ""
 	case "":
 		return "the tests were not begun by homes.Main"
 	default:
-		return why
+		return reason
 	}
 }
 
-// furnish makes the namespaces of this program a street: a folder for those of the homes, a
+// setUpNamespaces makes the namespaces of this program a street: a folder for those of the homes, a
 // name server for every computer, its own at 127.0.0.1, and ways between the homes.
-func furnish() error {
+func setUpNamespaces() error {
 	if _, err := exec.LookPath("ip"); err != nil {
 		return errors.New("ip is not installed: make setup")
 	}
@@ -74,7 +74,7 @@ func furnish() error {
 		return fmt.Errorf("this machine gives no mounts: %w", err)
 	}
 	syscall.Mount("proc", "/proc", "proc", 0, "") // where it may not be, that of the machine does
-	names, err := filepath.EvalSymlinks("/etc/resolv.conf")
+	resolvConf, err := filepath.EvalSymlinks("/etc/resolv.conf")
 	if err != nil {
 		return err
 	}
@@ -82,30 +82,30 @@ func furnish() error {
 	if err := syscall.Mount("homes", "/run", "tmpfs", 0, ""); err != nil {
 		return fmt.Errorf("this machine gives no mounts: %w", err)
 	}
-	for path, text := range map[string]string{names: "nameserver 127.0.0.1\n", "/etc/nsswitch.conf": "hosts: files dns\n", "/etc/hosts": "127.0.0.1 localhost\n"} {
-		if err := replace(path, text); err != nil {
+	for path, text := range map[string]string{resolvConf: "nameserver 127.0.0.1\n", "/etc/nsswitch.conf": "hosts: files dns\n", "/etc/hosts": "127.0.0.1 localhost\n"} {
+		if err := overrideFile(path, text); err != nil {
 			return err
 		}
 	}
-	if err := run("ip link set lo up"); err != nil {
+	if err := runCommand("ip link set lo up"); err != nil {
 		return err
 	}
 	return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0)
 }
 
-// replace has a file say something else, for this program alone.
-func replace(path, text string) error {
+// overrideFile has a file say something else, for this program alone.
+func overrideFile(path, text string) error {
 	if strings.HasPrefix(path, "/run/") {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			return err
 		}
 		return os.WriteFile(path, []byte(text), 0o644)
 	}
-	ours := "/run/homes-" + filepath.Base(path)
-	if err := os.WriteFile(ours, []byte(text), 0o644); err != nil {
+	replacement := "/run/homes-" + filepath.Base(path)
+	if err := os.WriteFile(replacement, []byte(text), 0o644); err != nil {
 		return err
 	}
-	if err := syscall.Mount(ours, path, "", syscall.MS_BIND, ""); err != nil {
+	if err := syscall.Mount(replacement, path, "", syscall.MS_BIND, ""); err != nil {
 		return fmt.Errorf("replace %s: %w", path, err)
 	}
 	return nil

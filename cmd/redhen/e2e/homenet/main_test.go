@@ -9,7 +9,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 )
 
-// screens is where pictures of the pages go.
-const screens = "../../../../out/screens"
+// screenshotDir is where pictures of the pages go.
+const screenshotDir = "../../../../out/screens"
 
-func TestMain(m *testing.M) { os.Exit(boxproc.WithProgram(func() int { return Main(m.Run) })) }
+func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithProgram(func() int { return Main(m.Run) })) }

@@ -21,15 +21,15 @@ import (
 // startUPnP runs miniupnpd on the router of a home, with the chains that its nft_init.sh makes.
 func startUPnP(t *testing.T, h *Home) {
 	t.Helper()
-	nft := "ip netns exec " + h.Router + " nft add "
-	err := h.lab.all(nft+"table inet filter", nft+"chain inet filter miniupnpd",
+	nft := "ip netns exec " + h.RouterNamespace + " nft add "
+	err := h.lab.runCommands(nft+"table inet filter", nft+"chain inet filter miniupnpd",
 		nft+"chain inet filter prerouting_miniupnpd", nft+"chain inet filter postrouting_miniupnpd")
 	dir := t.TempDir()
 	config := filepath.Join(dir, "miniupnpd.conf")
 	if err == nil {
 		err = os.WriteFile(config, []byte("ext_ifname=wan\nlistening_ip=lan\nenable_upnp=yes\nenable_natpmp=no\nuuid=00000000-0000-4000-8000-000000000001\n"), 0o600)
 	}
-	cmd := exec.Command("ip", "netns", "exec", h.Router, testtier.Tool(t, "miniupnpd"), "-d", "-f", config, "-P", filepath.Join(dir, "pid"))
+	cmd := exec.Command("ip", "netns", "exec", h.RouterNamespace, testtier.RequireTool(t, "miniupnpd"), "-d", "-f", config, "-P", filepath.Join(dir, "pid"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err == nil {
 		err = cmd.Start()
@@ -43,19 +43,19 @@ func startUPnP(t *testing.T, h *Home) {
 	})
 }
 
-func TestUPnP_MapsWebPortsOnlyWithAName(t *testing.T) {
-	h, err := lab(t).Home(false)
+func TestUPnP_MapsWebPortsOnlyWithPublicName(t *testing.T) {
+	h, err := newTestLab(t).AddHome(false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	startUPnP(t, h)
 	upnpc := func(args ...string) []byte {
-		out, _ := exec.Command("ip", append([]string{"netns", "exec", h.Box, testtier.Tool(t, "upnpc")}, args...)...).CombinedOutput() // awaitPorts shows it
+		out, _ := exec.Command("ip", append([]string{"netns", "exec", h.BoxNamespace, testtier.RequireTool(t, "upnpc")}, args...)...).CombinedOutput() // awaitPorts shows it
 		return out
 	}
 	awaitPorts := func(when string, want ...string) {
 		t.Helper()
-		for begun := time.Now(); ; time.Sleep(lookEvery) {
+		for begun := time.Now(); ; time.Sleep(pollInterval) {
 			var got []string
 			list := upnpc("-l")
 			for _, m := range regexp.MustCompile(`TCP +\d+->192.168.1.2:(\d+)`).FindAllSubmatch(list, -1) {
@@ -63,7 +63,7 @@ func TestUPnP_MapsWebPortsOnlyWithAName(t *testing.T) {
 			}
 			if slices.Sort(got); slices.Equal(got, want) {
 				return
-			} else if time.Since(begun) > patience {
+			} else if time.Since(begun) > waitTimeout {
 				t.Fatalf("%s, the router maps %q, want %q:\n%s", when, got, want, list)
 			}
 		}
@@ -73,25 +73,25 @@ func TestUPnP_MapsWebPortsOnlyWithAName(t *testing.T) {
 
 	dir := t.TempDir()
 	b, err := boxproc.Start(t.Context(), boxproc.Config{
-		Program: os.Getenv(boxproc.ProgramVariable), Dir: filepath.Join(dir, "state"), Log: filepath.Join(dir, "log"),
-		HTTP: "127.0.0.1:80", LAN: true, P2P: 4717, Namespace: h.Box, Flags: []string{"--no-lan=false", "--https", ":443"},
+		Program: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"),
+		HTTPAddr: "127.0.0.1:80", ServeOnLAN: true, P2PPort: 4717, NetNamespace: h.BoxNamespace, ExtraFlags: []string{"--no-lan=false", "--https", ":443"},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer b.Stop()
 	awaitPorts("unclaimed", "4717")
-	if err := b.Found(t.Context(), api.Found{Circle: "Hens", House: "House", Box: "box", Keeper: api.Keeper{Login: "mia", Password: password}}); err != nil {
+	if err := b.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Hens", House: "House", Box: "box", Keeper: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(15 * time.Second) // longer than the box takes to change its mappings
 	awaitPorts("without a name", "4717")
-	name := domain.Settings{Domain: "hens.example.org", Provider: domain.ByHand, Authority: "https://127.0.0.1:1/dir", Resolvers: []string{"127.0.0.1:1"}}
-	if err := b.SetName(t.Context(), name); err != nil {
+	name := domain.Settings{Domain: "hens.example.org", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir", Resolvers: []string{"127.0.0.1:1"}}
+	if err := b.SetDomain(t.Context(), name); err != nil {
 		t.Fatal(err)
 	}
 	awaitPorts("with a name", "443", "4717", "80")
-	if err := b.RemoveName(t.Context()); err != nil {
+	if err := b.RemoveDomain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	awaitPorts("after the name was removed", "4717")

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// ownCertificate is that of the authority's own pages.
-func ownCertificate() (tls.Certificate, error) {
+// newSelfSignedCert is that of the authority's own pages.
+func newSelfSignedCert() (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return tls.Certificate{}, err

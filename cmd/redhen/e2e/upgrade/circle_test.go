@@ -22,223 +22,223 @@ import (
 )
 
 const (
-	password  = "three brown hens in a row"
-	patience  = 3 * time.Minute
-	lookEvery = 200 * time.Millisecond
+	password     = "three brown hens in a row"
+	waitTimeout  = 3 * time.Minute
+	pollInterval = 200 * time.Millisecond
 )
 
-// circle is boxes in a house each: "box0" at "House 0" is kept by "keeper0", and so on. Each can
+// testCircle is boxes in a house each: "box0" at "House 0" is kept by "keeper0", and so on. Each can
 // be started with another program.
-type circle struct {
+type testCircle struct {
 	t     *testing.T
 	dir   string
 	boxes []*boxproc.Box // also those that are outside
 }
 
-func keeper(i int) string { return fmt.Sprint("keeper", i) }
+func keeperLogin(i int) string { return fmt.Sprint("keeper", i) }
 
-// found begins a circle of houses that all have one program.
-func found(t *testing.T, program string, houses int) *circle {
+// createCircle begins a circle of houses that all have one program.
+func createCircle(t *testing.T, program string, houses int) *testCircle {
 	t.Helper()
-	c := &circle{t: t, dir: t.TempDir()}
-	t.Cleanup(c.end)
-	c.fresh(program)
-	must(t, c.boxes[0].Found(t.Context(), api.Found{Circle: "Hens", House: "House 0", Box: "box0", Keeper: api.Keeper{Login: keeper(0), Password: password}}))
+	c := &testCircle{t: t, dir: t.TempDir()}
+	t.Cleanup(c.stopAndCheckLogs)
+	c.startNewBox(program)
+	must(t, c.boxes[0].CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Hens", House: "House 0", Box: "box0", Keeper: api.KeeperCredentials{Login: keeperLogin(0), Password: password}}))
 	for range houses - 1 {
-		must(t, c.join(c.fresh(program), c.invite(0).Text))
+		must(t, c.joinBox(c.startNewBox(program), c.createInvite(0).Text))
 	}
 	if houses > 1 {
-		c.safe(houses)
+		c.waitUntilSafe(houses)
 	}
 	return c
 }
 
-// end stops all boxes, and sees that none had anything grave to say.
-func (c *circle) end() {
+// stopAndCheckLogs stops all boxes, and sees that none had anything grave to say.
+func (c *testCircle) stopAndCheckLogs() {
 	boxproc.StopAll(c.boxes...)
 	for _, b := range c.boxes {
-		said, err := os.ReadFile(b.Log)
+		output, err := os.ReadFile(b.LogFile)
 		must(c.t, err)
-		for line := range strings.Lines(string(said)) {
+		for line := range strings.Lines(string(output)) {
 			if strings.Contains(line, "panic:") || strings.Contains(line, "level=ERROR") {
-				c.t.Errorf("%s: %s", b.Log, line)
+				c.t.Errorf("%s: %s", b.LogFile, line)
 			}
 		}
 		if c.t.Failed() {
-			c.t.Logf("%s:\n%s", b.Log, boxproc.LastWords(b.Log, 25))
+			c.t.Logf("%s:\n%s", b.LogFile, boxproc.LogTail(b.LogFile, 25))
 		}
 	}
 }
 
-// fresh starts a box that is in no circle, and returns its number.
-func (c *circle) fresh(program string) int {
+// startNewBox starts a box that is in no circle, and returns its number.
+func (c *testCircle) startNewBox(program string) int {
 	c.t.Helper()
-	b, err := boxproc.New(c.t.Context(), program, c.dir, fmt.Sprint("box", len(c.boxes)))
+	b, err := boxproc.StartOnFreePorts(c.t.Context(), program, c.dir, fmt.Sprint("box", len(c.boxes)))
 	must(c.t, err)
 	c.boxes = append(c.boxes, b)
 	return len(c.boxes) - 1
 }
 
-func (c *circle) invite(at int) api.Ticket {
+func (c *testCircle) createInvite(at int) api.Ticket {
 	c.t.Helper()
-	ticket, err := c.boxes[at].InviteBox(c.t.Context(), api.BoxInvite{Waived: true})
+	ticket, err := c.boxes[at].InviteBox(c.t.Context(), api.InviteBoxRequest{AutoApprove: true})
 	must(c.t, err)
 	return ticket
 }
 
-func (c *circle) join(i int, ticket string) error {
-	ctx, end := context.WithTimeout(c.t.Context(), patience)
-	defer end()
-	who := api.Keeper{Login: keeper(i), Password: password}
-	return c.boxes[i].Join(ctx, api.Join{Ticket: ticket, House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: who}, func(api.Step) {})
+func (c *testCircle) joinBox(i int, ticket string) error {
+	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
+	defer cancel()
+	who := api.KeeperCredentials{Login: keeperLogin(i), Password: password}
+	return c.boxes[i].JoinCircle(ctx, api.JoinRequest{Ticket: ticket, House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: who}, func(api.JoinProgress) {})
 }
 
-// gift starts a box with the settings of a gift from the first one, and returns its number.
-func (c *circle) gift(program string, flags ...string) int {
+// startGiftBox starts a box with the settings of a gift from the first one, and returns its number.
+func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	c.t.Helper()
-	i, card := c.fresh(program), c.t.TempDir()
-	g, err := c.boxes[0].Gift(c.t.Context(), api.GiftOrder{House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: keeper(i), Waived: true})
+	i, bootDir := c.startNewBox(program), c.t.TempDir()
+	g, err := c.boxes[0].CreateGift(c.t.Context(), api.GiftRequest{House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: keeperLogin(i), AutoApprove: true})
 	must(c.t, err)
-	must(c.t, os.WriteFile(card+"/redhen.toml", []byte(g.Seed), 0o600))
-	c.runs(i, program, append(flags, "--boot", card)...)
+	must(c.t, os.WriteFile(bootDir+"/redhen.toml", []byte(g.Seed), 0o600))
+	c.restartBox(i, program, append(flags, "--boot", bootDir)...)
 	return i
 }
 
-// runs restarts a box with another program.
-func (c *circle) runs(i int, program string, flags ...string) {
+// restartBox restarts a box with another program.
+func (c *testCircle) restartBox(i int, program string, flags ...string) {
 	c.t.Helper()
 	c.boxes[i].Stop()
 	cfg := c.boxes[i].Config
-	cfg.Program, cfg.Flags = program, flags
+	cfg.Program, cfg.ExtraFlags = program, flags
 	b, err := boxproc.Start(c.t.Context(), cfg)
 	must(c.t, err)
 	c.boxes[i] = b
 }
 
-// safe waits until the first box says that all is safe, in so many houses.
-func (c *circle) safe(houses int) {
+// waitUntilSafe waits until the first box says that all is safe, in so many houses.
+func (c *testCircle) waitUntilSafe(houses int) {
 	c.t.Helper()
-	c.soon(func() error {
+	c.retryUntilOK(func() error {
 		r, err := c.boxes[0].Status(c.t.Context())
-		if err == nil && (!r.Settled() || len(r.Houses) != houses) {
+		if err == nil && (!r.IsFullyReplicated() || len(r.Houses) != houses) {
 			err = fmt.Errorf("not safe in %d houses: %+v", houses, r.Spaces)
 		}
 		return err
 	})
 }
 
-// agree waits until boxes know that the circle has a level. It never falls.
-func (c *circle) agree(level uint64, boxes ...*boxproc.Box) {
+// waitForLevel waits until boxes know that the circle has a level. It never falls.
+func (c *testCircle) waitForLevel(level uint64, boxes ...*boxproc.Box) {
 	c.t.Helper()
 	for _, b := range boxes {
-		c.until(fmt.Sprint(b.Dir, " knows of level ", level), func() bool {
-			about, err := b.Box(c.t.Context())
-			if about.Agreed > level {
-				c.t.Fatalf("%s: level %d, want %d", b.Dir, about.Agreed, level)
+		c.waitUntil(fmt.Sprint(b.StateDir, " knows of level ", level), func() bool {
+			about, err := b.BoxInfo(c.t.Context())
+			if about.CircleLevel > level {
+				c.t.Fatalf("%s: level %d, want %d", b.StateDir, about.CircleLevel, level)
 			}
-			return err == nil && about.Agreed == level
+			return err == nil && about.CircleLevel == level
 		})
 	}
 }
 
-// asksHome waits until a box that was given up asks to come home, and returns where.
-func (c *circle) asksHome(i int, tooOld bool) (at *boxproc.Box) {
+// waitForRejoinRequest waits until a box that was given up asks to come home, and returns where.
+func (c *testCircle) waitForRejoinRequest(i int, tooOld bool) (at *boxproc.Box) {
 	c.t.Helper()
-	c.until(fmt.Sprint("box ", i, " asks to come home; too old: ", tooOld), func() bool {
+	c.waitUntil(fmt.Sprint("box ", i, " asks to come home; too old: ", tooOld), func() bool {
 		return slices.ContainsFunc(c.boxes, func(b *boxproc.Box) bool {
 			at = b
 			list, _ := b.Invites(c.t.Context()) // empty where it is off
-			return slices.ContainsFunc(list.Waiting, func(w api.Waiting) bool { return w.Back && w.TooOld == tooOld })
+			return slices.ContainsFunc(list.PendingBoxes, func(w api.PendingBox) bool { return w.IsRejoining && w.NeedsUpdate == tooOld })
 		})
 	})
 	return at
 }
 
-// takesOver has the first of two boxes go on without the second.
-func (c *circle) takesOver() {
+// takeOver has the first of two boxes go on without the second.
+func (c *testCircle) takeOver() {
 	c.t.Helper()
 	c.boxes[1].Stop()
-	c.soon(func() error {
-		return c.boxes[0].TakeOver(c.t.Context(), api.Takeover{Houses: []string{"House 1"}, Keeper: keeper(0), Password: password})
+	c.retryUntilOK(func() error {
+		return c.boxes[0].TakeOver(c.t.Context(), api.TakeoverRequest{Houses: []string{"House 1"}, Keeper: keeperLogin(0), Password: password})
 	})
 }
 
-// soon waits until there is no error.
-func (c *circle) soon(try func() error) {
+// retryUntilOK waits until there is no error.
+func (c *testCircle) retryUntilOK(try func() error) {
 	c.t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(lookEvery) { // real processes
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(pollInterval) { // real processes
 		err := try()
 		if err == nil {
 			return
 		}
-		if time.Now().After(end) {
-			c.t.Fatalf("not within %v: %v", patience, err)
+		if time.Now().After(deadline) {
+			c.t.Fatalf("not within %v: %v", waitTimeout, err)
 		}
 	}
 }
 
-func (c *circle) until(what string, wanted func() bool) {
+func (c *testCircle) waitUntil(what string, cond func() bool) {
 	c.t.Helper()
-	c.soon(func() error {
-		if !wanted() {
+	c.retryUntilOK(func() error {
+		if !cond() {
 			return errors.New(what)
 		}
 		return nil
 	})
 }
 
-// page has the keeper of a box open a page there, or send it a form.
-func (c *circle) page(i int, path string, form url.Values) string {
+// mustBrowse has the keeper of a box open a page there, or send it a form.
+func (c *testCircle) mustBrowse(i int, path string, form url.Values) string {
 	c.t.Helper()
-	said, err := c.browse(i, path, form)
+	output, err := c.logInAndBrowse(i, path, form)
 	must(c.t, err)
-	return said
+	return output
 }
 
-// tries is page for a form that may be refused.
-func (c *circle) tries(i int, path string, form url.Values) string {
+// tryBrowse is page for a form that may be refused.
+func (c *testCircle) tryBrowse(i int, path string, form url.Values) string {
 	c.t.Helper()
-	said, _ := c.browse(i, path, form) // what it says is looked at
-	return said
+	output, _ := c.logInAndBrowse(i, path, form) // what it says is looked at
+	return output
 }
 
-func (c *circle) browse(i int, path string, form url.Values) (string, error) {
+func (c *testCircle) logInAndBrowse(i int, path string, form url.Values) (string, error) {
 	c.t.Helper()
 	jar, err := cookiejar.New(nil)
 	must(c.t, err)
-	browser, at := &http.Client{Jar: jar, Timeout: patience}, c.boxes[i].URL()
-	_, err = post(browser, at, "/login", url.Values{"login": {keeper(i)}, "password": {password}})
+	browser, at := &http.Client{Jar: jar, Timeout: waitTimeout}, c.boxes[i].URL()
+	_, err = postForm(browser, at, "/login", url.Values{"login": {keeperLogin(i)}, "password": {password}})
 	must(c.t, err)
-	var said string
+	var output string
 	if form == nil {
-		said, err = read(browser.Get(at + path))
+		output, err = readBody(browser.Get(at + path))
 	} else {
-		said, err = post(browser, at, path, form)
+		output, err = postForm(browser, at, path, form)
 	}
-	return html.UnescapeString(said), err
+	return html.UnescapeString(output), err
 }
 
-func (c *circle) has(said string, texts ...string) {
+func (c *testCircle) checkContains(output string, texts ...string) {
 	c.t.Helper()
 	for _, text := range texts {
-		if !strings.Contains(said, text) {
-			c.t.Errorf("no %q in:\n%s", text, said)
+		if !strings.Contains(output, text) {
+			c.t.Errorf("no %q in:\n%s", text, output)
 		}
 	}
 }
 
-func post(browser *http.Client, at, path string, form url.Values) (string, error) {
-	send, err := http.NewRequest(http.MethodPost, at+path, strings.NewReader(form.Encode()))
+func postForm(browser *http.Client, baseURL, path string, form url.Values) (string, error) {
+	req, err := http.NewRequest(http.MethodPost, baseURL+path, strings.NewReader(form.Encode()))
 	if err != nil {
 		return "", err
 	}
-	send.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	send.Header.Set("Origin", at) // as a browser does
-	return read(browser.Do(send))
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	req.Header.Set("Origin", baseURL) // as a browser does
+	return readBody(browser.Do(req))
 }
 
-// read returns a page; one that says no is an error, too.
-func read(resp *http.Response, err error) (string, error) {
+// readBody returns a page; one that says no is an error, too.
+func readBody(resp *http.Response, err error) (string, error) {
 	if err != nil {
 		return "", err
 	}

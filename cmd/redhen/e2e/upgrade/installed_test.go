@@ -12,32 +12,32 @@ import (
 
 // Rule: a box on an ordinary Linux takes one release after the other while people write, goes
 // back by itself from one that does not start, and keeps the last good one when it is killed.
-func TestAnInstalledBoxFollowsReleases(t *testing.T) {
+func TestInstalledBox_UpdatesAndRollsBack(t *testing.T) {
 	t.Parallel()
-	path, code := installed(t), codeOf(t, build(t, ""))
-	c := found(t, path, 3)
-	c.runs(1, path, "--updates")
-	l := c.load()
+	path, binary := buildUpdatable(t), readBinary(t, buildCurrent(t, ""))
+	c := createCircle(t, path, 3)
+	c.restartBox(1, path, "--updates")
+	l := c.startWorkload()
 	for _, r := range []struct {
-		number, runs uint64
-		code         []byte
-		diary        string
+		number, wantRunning uint64
+		binary              []byte
+		wantEvent           string
 	}{
-		{2, 2, code, "was updated to release 0.2"},
+		{2, 2, binary, "was updated to release 0.2"},
 		{3, 2, []byte("#!/bin/sh\nexit 1\n"), "tried release 0.3, did not do well with it, and went back"},
-		{4, 4, code, "was updated to release 0.4"},
+		{4, 4, binary, "was updated to release 0.4"},
 	} {
-		file := updatetest.Update(t, r.number, updatetest.Stamped(t, r.number, r.code))
-		if _, err := c.boxes[1].SendUpdate(t.Context(), bytes.NewReader(file)); err != nil {
+		file := updatetest.BuildUpdate(t, r.number, updatetest.StampedExecutable(t, r.number, r.binary))
+		if _, err := c.boxes[1].UploadUpdate(t.Context(), bytes.NewReader(file)); err != nil {
 			t.Fatal(err)
 		}
-		c.prints(c.boxes[0], r.diary, "diary")
-		c.hasRelease(c.boxes[1], r.runs)
+		c.waitForOutput(c.boxes[0], r.wantEvent, "diary")
+		c.waitForRelease(c.boxes[1], r.wantRunning)
 	}
 	l.stop()
 	c.boxes[1].Kill()
-	c.until("the box ends with its starter, and can start again", func() bool {
-		if _, err := c.boxes[1].Box(t.Context()); err == nil {
+	c.waitUntil("the box ends with its starter, and can start again", func() bool {
+		if _, err := c.boxes[1].BoxInfo(t.Context()); err == nil {
 			return false
 		}
 		b, err := boxproc.Start(t.Context(), c.boxes[1].Config)
@@ -46,7 +46,7 @@ func TestAnInstalledBoxFollowsReleases(t *testing.T) {
 		}
 		return err == nil
 	})
-	c.hasRelease(c.boxes[1], 4)
-	c.safe(3)
-	l.isAt(c.boxes[1])
+	c.waitForRelease(c.boxes[1], 4)
+	c.waitUntilSafe(3)
+	l.stopAndVerify(c.boxes[1])
 }

@@ -19,18 +19,18 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// state is what a box has of a shard on its disk.
-type state struct {
-	path         string
-	index, level uint64
-	hash         [32]byte
-	marked       bool // it has the file that was written last
+// stateSummary is what a box has of a shard on its disk.
+type stateSummary struct {
+	path                string
+	appliedIndex, level uint64
+	hash                [32]byte
+	hasMarker           bool // it has the file that was written last
 }
 
-// stateFiles returns the paths of a box's states, by shard.
-func stateFiles(b *boxproc.Box) map[string]string {
+// stateFilePaths returns the paths of a box's states, by shard.
+func stateFilePaths(b *boxproc.Box) map[string]string {
 	all := map[string]string{}
-	paths, _ := filepath.Glob(filepath.Join(b.Dir, "shards", "*-*.db")) // the pattern is good
+	paths, _ := filepath.Glob(filepath.Join(b.StateDir, "shards", "*-*.db")) // the pattern is good
 	for _, path := range paths {
 		shard, _, _ := strings.Cut(filepath.Base(path), "-")
 		all[shard] = path
@@ -38,9 +38,9 @@ func stateFiles(b *boxproc.Box) map[string]string {
 	return all
 }
 
-// readState reads a copy of a state that is in use: the first release tells nobody its hash.
-func (c *circle) readState(shard, path, mark string) (state, error) {
-	s, copied := state{path: path}, filepath.Join(c.dir, "copy.db")
+// readStateFile reads a copy of a state that is in use: the first release tells nobody its hash.
+func (c *testCircle) readStateFile(shard, path, marker string) (stateSummary, error) {
+	s, copied := stateSummary{path: path}, filepath.Join(c.dir, "copy.db")
 	b, err := os.ReadFile(path)
 	if again, _ := os.ReadFile(path); err != nil || !bytes.Equal(b, again) {
 		return s, errors.Join(err, errors.New(path+" is being written"))
@@ -51,39 +51,39 @@ func (c *circle) readState(shard, path, mark string) (state, error) {
 		return s, err
 	}
 	defer store.Close()
-	err = store.ViewAt(func(r kv.Reader, applied uint64) error {
-		s.index, s.hash = applied, kv.Hash(r)
+	err = store.ViewWithIndex(func(r kv.Reader, applied uint64) error {
+		s.appliedIndex, s.hash = applied, kv.HashState(r)
 		if shard == ident.CircleShard.String() {
-			s.level = new(circlestate.Machine).View(r).Level()
+			s.level = new(circlestate.StateMachine).View(r).Level()
 			return nil
 		}
 		v := catalog.View{Reader: r}
-		_, s.marked = v.Lookup(catalog.Root, mark)
+		_, s.hasMarker = v.Lookup(catalog.Root, marker)
 		s.level = v.Level()
 		return nil
 	})
 	return s, err
 }
 
-// alike holds the load until all states of each shard are at one index, behind all that was
+// checkReplicasIdentical holds the load until all states of each shard are at one index, behind all that was
 // written, and have a level. Those that are at one index must have the same bytes.
-func (l *load) alike(level uint64, boxes ...*boxproc.Box) {
-	c, mark := l.c, rand.Text()
+func (l *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
+	c, marker := l.circle, rand.Text()
 	c.t.Helper()
-	l.playing.Lock()
-	defer l.playing.Unlock()
-	for whose := range l.ends {
-		c.writes(c.door(0, whose), mark)
+	l.roundLock.Lock()
+	defer l.roundLock.Unlock()
+	for owner := range l.stopFuncs {
+		c.writeFiles(c.newDAVClient(0, owner), marker)
 	}
-	c.soon(func() error {
-		seen, marked, pairs := map[string]state{}, map[string]bool{}, 0
+	c.retryUntilOK(func() error {
+		seen, marked, pairs := map[string]stateSummary{}, map[string]bool{}, 0
 		for _, b := range boxes {
-			if _, err := b.Scrub(c.t.Context(), func(api.Scrubbing) {}); err != nil { // else a state may rest for minutes
+			if _, err := b.Scrub(c.t.Context(), func(api.ScrubProgress) {}); err != nil { // else a state may rest for minutes
 				return err
 			}
-			for shard, path := range stateFiles(b) {
-				s, err := c.readState(shard, path, mark)
-				other, second := seen[shard]
+			for shard, path := range stateFilePaths(b) {
+				s, err := c.readStateFile(shard, path, marker)
+				other, hasOther := seen[shard]
 				level := level
 				if shard != ident.CircleShard.String() {
 					level = min(level, catalog.Level) // not every level changes the format of spaces
@@ -91,19 +91,19 @@ func (l *load) alike(level uint64, boxes ...*boxproc.Box) {
 				switch {
 				case err != nil:
 					return err
-				case second && s.index == other.index && s.hash != other.hash:
-					c.t.Fatalf("replicas have parted, at index %d: %s and %s", s.index, s.path, other.path)
-				case s.level != level || second && s.index != other.index:
-					return fmt.Errorf("%s: level %d at index %d; want %d, and %d as %s", path, s.level, s.index, level, other.index, other.path)
-				case second:
+				case hasOther && s.appliedIndex == other.appliedIndex && s.hash != other.hash:
+					c.t.Fatalf("replicas have parted, at index %d: %s and %s", s.appliedIndex, s.path, other.path)
+				case s.level != level || hasOther && s.appliedIndex != other.appliedIndex:
+					return fmt.Errorf("%s: level %d at index %d; want %d, and %d as %s", path, s.level, s.appliedIndex, level, other.appliedIndex, other.path)
+				case hasOther:
 					pairs++
 				}
-				if seen[shard] = s; s.marked {
+				if seen[shard] = s; s.hasMarker {
 					marked[shard] = true
 				}
 			}
 		}
-		if len(marked) != len(l.ends) || pairs < 2 {
+		if len(marked) != len(l.stopFuncs) || pairs < 2 {
 			return fmt.Errorf("%d spaces have the last write, and %d pairs were compared", len(marked), pairs)
 		}
 		c.t.Logf("level %d: %d pairs of states have the same bytes", level, pairs)

@@ -8,21 +8,21 @@ import (
 
 // Rule: what a browser refuses is known by its word, and a driver that speaks something else
 // is no answer.
-func TestRefusals(t *testing.T) {
-	answers := map[string]string{
+func TestBrowser_ReportsErrorCodes(t *testing.T) {
+	responses := map[string]string{
 		"/url":     `{"value":{"error":"no such window","message":"it was closed","stacktrace":""}}`,
 		"/refresh": `Bad Gateway`,
 	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
-		w.Write([]byte(answers[r.URL.Path]))
+		w.Write([]byte(responses[r.URL.Path]))
 	}))
 	defer s.Close()
-	b := &Browser{client: s.Client(), session: s.URL}
-	if err := b.Open("http://redhen.local/"); !Is(err, "no such window") {
+	b := &Browser{client: s.Client(), sessionURL: s.URL}
+	if err := b.Open("http://redhen.local/"); !HasErrorCode(err, "no such window") {
 		t.Errorf("open: %v, want no such window", err)
 	}
-	if err := b.Reload(); err == nil || Is(err, "no such window") {
+	if err := b.Reload(); err == nil || HasErrorCode(err, "no such window") {
 		t.Errorf("reload: %v, want an error of its own", err)
 	}
 }

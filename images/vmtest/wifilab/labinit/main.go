@@ -29,43 +29,43 @@ func main() {
 	log.SetFlags(0)
 	log.SetPrefix("street: ")
 	if os.Getpid() != 1 {
-		log.Fatal(serve())
+		log.Fatal(serveRequests())
 	}
-	if err := start(); err != nil {
+	if err := runAsInit(); err != nil {
 		log.Print(err)
 		time.Sleep(time.Second) // for the console
 		unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF)
 	}
 }
 
-// start begins as the first program, and ends as the box's.
-func start() error {
+// runAsInit begins as the first program, and ends as the box's.
+func runAsInit() error {
 	for _, m := range []string{"devtmpfs /dev", "proc /proc", "sysfs /sys", "tmpfs /run"} {
-		kind, where, _ := strings.Cut(m, " ")
-		if err := os.MkdirAll(where, 0o755); err != nil {
+		fsType, mountPoint, _ := strings.Cut(m, " ")
+		if err := os.MkdirAll(mountPoint, 0o755); err != nil {
 			return err
 		}
-		if err := syscall.Mount(kind, where, kind, 0, ""); err != nil && err != syscall.EBUSY {
-			return fmt.Errorf("mount %s: %w", where, err)
+		if err := syscall.Mount(fsType, mountPoint, fsType, 0, ""); err != nil && err != syscall.EBUSY {
+			return fmt.Errorf("mount %s: %w", mountPoint, err)
 		}
 	}
-	if err := load(); err != nil {
+	if err := loadModules(); err != nil {
 		return err
 	}
-	street := exec.Command("/init")
-	street.Stdout, street.Stderr = os.Stdout, os.Stderr
-	street.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-	if err := street.Start(); err != nil {
+	simulatorCmd := exec.Command("/init")
+	simulatorCmd.Stdout, simulatorCmd.Stderr = os.Stdout, os.Stderr
+	simulatorCmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	if err := simulatorCmd.Start(); err != nil {
 		return err
 	}
-	if err := giveRadios(street.Process.Pid); err != nil {
+	if err := moveRadiosToNamespace(simulatorCmd.Process.Pid); err != nil {
 		return err
 	}
-	return box()
+	return execBoxInit()
 }
 
-// load loads the modules in the order of their list.
-func load() error {
+// loadModules loads the modules in the order of their list.
+func loadModules() error {
 	list, err := os.ReadFile("/modules/order")
 	if err != nil {
 		return err
@@ -84,8 +84,8 @@ func load() error {
 	return nil
 }
 
-// giveRadios moves all radios but the first into the namespace of a process.
-func giveRadios(pid int) error {
+// moveRadiosToNamespace moves all radios but the first into the namespace of a process.
+func moveRadiosToNamespace(pid int) error {
 	c, err := nl80211.New()
 	if err != nil {
 		return err
@@ -102,15 +102,15 @@ func giveRadios(pid int) error {
 		a := netlink.NewAttributeEncoder()
 		a.Uint32(unix.NL80211_ATTR_WIPHY, uint32(i.PHY))
 		a.Uint32(unix.NL80211_ATTR_PID, uint32(pid))
-		if _, err := request(unix.NL80211_CMD_SET_WIPHY_NETNS, a, netlink.Acknowledge); err != nil {
+		if _, err := nl80211Request(unix.NL80211_CMD_SET_WIPHY_NETNS, a, netlink.Acknowledge); err != nil {
 			return fmt.Errorf("give %s away: %w", i.Name, err)
 		}
 	}
 	return nil
 }
 
-// request asks nl80211 in the network namespace of the first program, which becomes the box's.
-func request(command uint8, a *netlink.AttributeEncoder, flags netlink.HeaderFlags) ([]genetlink.Message, error) {
+// nl80211Request asks nl80211 in the network namespace of the first program, which becomes the box's.
+func nl80211Request(command uint8, a *netlink.AttributeEncoder, flags netlink.HeaderFlags) ([]genetlink.Message, error) {
 	attrs, err := a.Encode()
 	if err != nil {
 		return nil, err
@@ -133,8 +133,8 @@ func request(command uint8, a *netlink.AttributeEncoder, flags netlink.HeaderFla
 	return c.Execute(msg, family.ID, netlink.Request|flags)
 }
 
-// box mounts the image's root in place of this one, and becomes its first program.
-func box() error {
+// execBoxInit mounts the image's root in place of this one, and becomes its first program.
+func execBoxInit() error {
 	const root = "/box"
 	if err := os.MkdirAll(root, 0o755); err != nil {
 		return err
@@ -164,8 +164,8 @@ func box() error {
 	return syscall.Exec("/gokrazy/init", []string{"/gokrazy/init"}, nil)
 }
 
-// serve does what it is told, one order a line.
-func serve() error {
+// serveRequests does what it is told, one order a line.
+func serveRequests() error {
 	tty, err := os.OpenFile("/dev/ttyS1", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
 		return err
@@ -179,25 +179,25 @@ func serve() error {
 	if err := unix.IoctlSetTermios(int(tty.Fd()), unix.TCSETS, t); err != nil {
 		return err
 	}
-	s := newStreet()
+	s := newSimulator()
 	for range 100 {
-		if _, err := s.radio(wifilab.Phone); err == nil {
+		if _, err := s.radioInterface(wifilab.PhoneRadio); err == nil {
 			break
 		}
 		time.Sleep(100 * time.Millisecond) // they are on their way
 	}
-	if _, err := tty.WriteString("\n" + wifilab.Ready + "\n"); err != nil {
+	if _, err := tty.WriteString("\n" + wifilab.ReadyLine + "\n"); err != nil {
 		return err
 	}
 	lines := bufio.NewScanner(tty)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		var o wifilab.Order
+		var o wifilab.Request
 		if err := json.Unmarshal(lines.Bytes(), &o); err != nil {
 			log.Printf("order %s: %v", strconv.Quote(lines.Text()), err)
 			continue
 		}
-		a := s.do(o)
+		a := s.handleRequest(o)
 		b, err := json.Marshal(a)
 		if err != nil {
 			return err

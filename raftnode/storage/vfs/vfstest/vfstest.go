@@ -23,8 +23,8 @@ import (
 	"redhen/raftnode/storage/vfs"
 )
 
-// Sector is the unit that a power cut keeps or loses as a whole, in bytes.
-const Sector = 512
+// SectorSize is the unit that a power cut keeps or loses as a whole, in bytes.
+const SectorSize = 512
 
 // ErrPowerCut is what every operation returns from the power cut until Restart or Resume,
 // and what handles opened before the cut return for ever.
@@ -33,24 +33,24 @@ var ErrPowerCut = errors.New("power cut")
 // Disk is a simulated disk. All methods are safe for concurrent use; the zero
 // value is not usable.
 type Disk struct {
-	mu       sync.Mutex
-	rng      *rand.Rand
-	files    map[string]*inode
-	dirs     map[string]bool
-	durable  map[string]*inode // the files as of each directory's last sync
-	pending  []dirOp           // what was done to names since, in order
-	off      bool
-	dark     chan struct{} // closed when the power goes
-	epoch    int           // counts power cuts; an older handle is dead
-	capacity int64
-	used     int64
-	ops      int
-	cutAt    int
-	failures map[int]error
-	stats    Stats
-	garbage  bool
-	lying    bool
-	stall    chan struct{} // syncs of files wait until it is closed; nil: they do not
+	mu                sync.Mutex
+	rng               *rand.Rand
+	files             map[string]*inode
+	dirs              map[string]bool
+	durableFiles      map[string]*inode // the files as of each directory's last sync
+	pendingDirOps     []dirOp           // what was done to names since, in order
+	poweredOff        bool
+	powerLostCh       chan struct{} // closed when the power goes
+	restartEpoch      int           // counts power cuts; an older handle is dead
+	capacityBytes     int64
+	usedBytes         int64
+	operationCount    int
+	powerCutAtOp      int
+	injectedErrors    map[int]error
+	stats             Stats
+	garbageOnPowerCut bool
+	ignoreSyncs       bool
+	syncGate          chan struct{} // syncs of files wait until it is closed; nil: they do not
 }
 
 var _ vfs.FS = (*Disk)(nil)
@@ -58,36 +58,36 @@ var _ vfs.FS = (*Disk)(nil)
 // Stats counts what was done to a disk since New.
 type Stats struct {
 	Writes, Syncs, DirSyncs int
-	Bytes                   int64 // written, before any rounding to sectors
+	BytesWritten            int64 // written, before any rounding to sectors
 }
 
 // New returns an empty disk of unlimited size, whose accidents are drawn from the seed.
 func New(seed uint64) *Disk {
 	return &Disk{
-		rng:      rand.New(rand.NewPCG(seed, 0x7265646865)),
-		files:    map[string]*inode{},
-		dirs:     map[string]bool{".": true, "/": true},
-		durable:  map[string]*inode{},
-		dark:     make(chan struct{}),
-		failures: map[int]error{},
+		rng:            rand.New(rand.NewPCG(seed, 0x7265646865)),
+		files:          map[string]*inode{},
+		dirs:           map[string]bool{".": true, "/": true},
+		durableFiles:   map[string]*inode{},
+		powerLostCh:    make(chan struct{}),
+		injectedErrors: map[int]error{},
 	}
 }
 
-// Operations returns how many operations that change the disk were begun: writes,
+// OperationCount returns how many operations that change the disk were begun: writes,
 // syncs, truncations, creations, renames, removals, new directories.
-func (d *Disk) Operations() int { d.mu.Lock(); defer d.mu.Unlock(); return d.ops }
+func (d *Disk) OperationCount() int { d.mu.Lock(); defer d.mu.Unlock(); return d.operationCount }
 
 // Stats returns the counters.
 func (d *Disk) Stats() Stats { d.mu.Lock(); defer d.mu.Unlock(); return d.stats }
 
-// CutAt cuts the power at the n-th operation from now on; 1 is the next, 0 means
+// CutPowerAt cuts the power at the n-th operation from now on; 1 is the next, 0 means
 // never. A write that is cut may leave any of its sectors behind, a sync has done nothing for sure.
-func (d *Disk) CutAt(n int) {
+func (d *Disk) CutPowerAt(n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.cutAt = 0
+	d.powerCutAtOp = 0
 	if n > 0 {
-		d.cutAt = d.ops + n
+		d.powerCutAtOp = d.operationCount + n
 	}
 }
 
@@ -96,84 +96,88 @@ func (d *Disk) CutAt(n int) {
 func (d *Disk) FailAt(n int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.failures[d.ops+n] = err
+	d.injectedErrors[d.operationCount+n] = err
 }
 
 // SetCapacity limits the disk to that many bytes of written sectors; 0 means no
 // limit. It may be less than what is used: then nothing more can be added.
-func (d *Disk) SetCapacity(bytes int64) { d.mu.Lock(); defer d.mu.Unlock(); d.capacity = bytes }
+func (d *Disk) SetCapacity(bytes int64) { d.mu.Lock(); defer d.mu.Unlock(); d.capacityBytes = bytes }
 
-// Used returns the bytes of all written sectors of all files that have a name.
-func (d *Disk) Used() int64 { d.mu.Lock(); defer d.mu.Unlock(); return d.used }
+// UsedBytes returns the bytes of all written sectors of all files that have a name.
+func (d *Disk) UsedBytes() int64 { d.mu.Lock(); defer d.mu.Unlock(); return d.usedBytes }
 
-// Garbage lets a power cut also leave nonsense in a sector that was being written.
-func (d *Disk) Garbage(on bool) { d.mu.Lock(); defer d.mu.Unlock(); d.garbage = on }
-
-// LyingSync lets Sync and SyncDir return nil without making anything durable.
-func (d *Disk) LyingSync(on bool) { d.mu.Lock(); defer d.mu.Unlock(); d.lying = on }
-
-// Stall has every sync of a file wait until goOn is called.
-func (d *Disk) Stall() (goOn func()) {
+// SetGarbageOnPowerCut lets a power cut also leave nonsense in a sector that was being written.
+func (d *Disk) SetGarbageOnPowerCut(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	over := make(chan struct{})
-	d.stall = over
-	return func() { close(over) }
+	d.garbageOnPowerCut = on
 }
 
-func (d *Disk) awaitStall() {
+// SetIgnoreSyncs lets Sync and SyncDir return nil without making anything durable.
+func (d *Disk) SetIgnoreSyncs(on bool) { d.mu.Lock(); defer d.mu.Unlock(); d.ignoreSyncs = on }
+
+// StallSyncs has every sync of a file wait until goOn is called.
+func (d *Disk) StallSyncs() (resume func()) {
 	d.mu.Lock()
-	over := d.stall
+	defer d.mu.Unlock()
+	gate := make(chan struct{})
+	d.syncGate = gate
+	return func() { close(gate) }
+}
+
+func (d *Disk) waitForSyncGate() {
+	d.mu.Lock()
+	gate := d.syncGate
 	d.mu.Unlock()
-	if over != nil {
-		<-over
+	if gate != nil {
+		<-gate
 	}
 }
 
-// Cut cuts the power now, until Restart or Resume.
-func (d *Disk) Cut() { d.mu.Lock(); defer d.mu.Unlock(); d.powerGoes() }
+// CutPower cuts the power now, until Restart or Resume.
+func (d *Disk) CutPower() { d.mu.Lock(); defer d.mu.Unlock(); d.powerOff() }
 
-// Off reports whether the power is cut.
-func (d *Disk) Off() bool { d.mu.Lock(); defer d.mu.Unlock(); return d.off }
+// IsPoweredOff reports whether the power is cut.
+func (d *Disk) IsPoweredOff() bool { d.mu.Lock(); defer d.mu.Unlock(); return d.poweredOff }
 
-// Dark returns a channel that is closed when the power is cut next.
-func (d *Disk) Dark() <-chan struct{} { d.mu.Lock(); defer d.mu.Unlock(); return d.dark }
+// PowerLost returns a channel that is closed when the power is cut next.
+func (d *Disk) PowerLost() <-chan struct{} { d.mu.Lock(); defer d.mu.Unlock(); return d.powerLostCh }
 
-func (d *Disk) powerGoes() {
-	if !d.off {
-		d.off = true
-		close(d.dark)
+func (d *Disk) powerOff() {
+	if !d.poweredOff {
+		d.poweredOff = true
+		close(d.powerLostCh)
 	}
 }
 
-func (d *Disk) powerReturns() {
-	if d.off {
-		d.off, d.dark = false, make(chan struct{})
+func (d *Disk) powerOn() {
+	if d.poweredOff {
+		d.poweredOff, d.powerLostCh = false, make(chan struct{})
 	}
-	d.cutAt = 0
-	d.failures = map[int]error{}
-	d.epoch++
+	d.powerCutAtOp = 0
+	d.injectedErrors = map[int]error{}
+	d.restartEpoch++
 }
 
 // Restart brings the disk back as the power cut left it; without a cut before,
-// it cuts the power first. Plans made by CutAt and FailAt are forgotten.
+// it cuts the power first. Plans made by CutPowerAt and FailAt are forgotten.
 func (d *Disk) Restart() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.settleNames()
+	d.applyPowerCutToDirs()
 	for _, name := range slices.Sorted(maps.Keys(d.files)) {
-		d.files[name].settle(d.rng, d.garbage)
+		d.files[name].applyPowerCut(d.rng, d.garbageOnPowerCut)
 	}
-	d.powerReturns()
-	d.recount()
+	d.powerOn()
+	d.recomputeUsedBytes()
 }
 
-// Resume is what follows when not the power was cut but only the program killed: everything
+// ResumeAfterKill is what follows when not the power was cut but only the program killed: everything
 // written is still there, synced or not. Old handles and plans are forgotten as by Restart.
-func (d *Disk) Resume() {
+func (d *Disk) ResumeAfterKill() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.powerReturns()
+	d.powerOn()
 }
 
 // Clone returns a copy with its own accidents, drawn from the seed. Open handles stay with d.
@@ -191,28 +195,28 @@ func (d *Disk) Clone(seed uint64) *Disk {
 	for name, n := range d.files {
 		c.files[name] = dup(n)
 	}
-	for name, n := range d.durable {
-		c.durable[name] = dup(n)
+	for name, n := range d.durableFiles {
+		c.durableFiles[name] = dup(n)
 	}
-	for _, op := range d.pending {
-		op.node = dup(op.node)
-		c.pending = append(c.pending, op)
+	for _, op := range d.pendingDirOps {
+		op.inode = dup(op.inode)
+		c.pendingDirOps = append(c.pendingDirOps, op)
 	}
 	c.dirs = maps.Clone(d.dirs)
-	c.capacity, c.used, c.garbage, c.lying = d.capacity, d.used, d.garbage, d.lying
-	if d.off {
-		c.powerGoes()
+	c.capacityBytes, c.usedBytes, c.garbageOnPowerCut, c.ignoreSyncs = d.capacityBytes, d.usedBytes, d.garbageOnPowerCut, d.ignoreSyncs
+	if d.poweredOff {
+		c.powerOff()
 	}
 	return c
 }
 
-// Flip inverts one bit (0–7) of a file, durably; rot, not a write.
-func (d *Disk) Flip(name string, offset int64, bit uint) error {
-	return d.Alter(name, func(b []byte) { b[offset] ^= 1 << (bit % 8) })
+// FlipBit inverts one bit (0–7) of a file, durably; rot, not a write.
+func (d *Disk) FlipBit(name string, offset int64, bit uint) error {
+	return d.CorruptFile(name, func(b []byte) { b[offset] ^= 1 << (bit % 8) })
 }
 
-// Alter lets fn change the bytes of a file in place, durably; fn must not keep the slice.
-func (d *Disk) Alter(name string, fn func([]byte)) error {
+// CorruptFile lets fn change the bytes of a file in place, durably; fn must not keep the slice.
+func (d *Disk) CorruptFile(name string, fn func([]byte)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n := d.files[path.Clean(name)]
@@ -220,40 +224,40 @@ func (d *Disk) Alter(name string, fn func([]byte)) error {
 		return &fs.PathError{Op: "alter", Path: name, Err: fs.ErrNotExist}
 	}
 	fn(n.data)
-	n.syncAll()
+	n.markSynced()
 	return nil
 }
 
-// begin counts an operation and says whether it happens. cut is true when the
+// beginOperation counts an operation and says whether it happens. cut is true when the
 // power goes in the middle of it.
-func (d *Disk) begin(op, name string) (cut bool, err error) {
-	if d.off {
+func (d *Disk) beginOperation(op, name string) (cut bool, err error) {
+	if d.poweredOff {
 		return false, ErrPowerCut
 	}
-	d.ops++
-	if d.ops == d.cutAt {
-		d.powerGoes()
+	d.operationCount++
+	if d.operationCount == d.powerCutAtOp {
+		d.powerOff()
 		return true, ErrPowerCut
 	}
-	if err := d.failures[d.ops]; err != nil {
+	if err := d.injectedErrors[d.operationCount]; err != nil {
 		return false, &fs.PathError{Op: op, Path: name, Err: err}
 	}
 	return false, nil
 }
 
-// grow takes n sectors from the free ones and returns how many there were.
-func (d *Disk) grow(n int64) int64 {
-	if d.capacity > 0 {
-		n = max(0, min(n, (d.capacity-d.used)/Sector))
+// reserveSectors takes n sectors from the free ones and returns how many there were.
+func (d *Disk) reserveSectors(n int64) int64 {
+	if d.capacityBytes > 0 {
+		n = max(0, min(n, (d.capacityBytes-d.usedBytes)/SectorSize))
 	}
-	d.used += n * Sector
+	d.usedBytes += n * SectorSize
 	return n
 }
 
-func (d *Disk) recount() {
-	d.used = 0
+func (d *Disk) recomputeUsedBytes() {
+	d.usedBytes = 0
 	for _, n := range d.files {
-		d.used += n.allocated() * Sector
+		d.usedBytes += n.allocatedSectorCount() * SectorSize
 	}
 }
 
@@ -262,7 +266,7 @@ func (d *Disk) OpenFile(name string, flag int) (vfs.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	name = path.Clean(name)
-	if d.off {
+	if d.poweredOff {
 		return nil, ErrPowerCut
 	}
 	n := d.files[name]
@@ -274,26 +278,26 @@ func (d *Disk) OpenFile(name string, flag int) (vfs.File, error) {
 	case n == nil && (flag&os.O_CREATE == 0 || !d.dirs[path.Dir(name)]):
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 	case n == nil:
-		if err := d.create(name); err != nil {
+		if err := d.createFile(name); err != nil {
 			return nil, err
 		}
 		n = d.files[name]
 	case flag&os.O_TRUNC != 0:
-		if _, err := d.begin("truncate", name); err != nil {
+		if _, err := d.beginOperation("truncate", name); err != nil {
 			return nil, err
 		}
-		d.used -= n.truncate(0) * Sector
+		d.usedBytes -= n.truncate(0) * SectorSize
 	}
-	return &file{disk: d, node: n, name: name, epoch: d.epoch, write: flag&(os.O_RDWR|os.O_WRONLY) != 0}, nil
+	return &fileHandle{disk: d, inode: n, name: name, restartEpoch: d.restartEpoch, writable: flag&(os.O_RDWR|os.O_WRONLY) != 0}, nil
 }
 
-func (d *Disk) create(name string) error {
-	cut, err := d.begin("create", name)
-	if err == nil && d.capacity > 0 && d.used+Sector > d.capacity {
+func (d *Disk) createFile(name string) error {
+	cut, err := d.beginOperation("create", name)
+	if err == nil && d.capacityBytes > 0 && d.usedBytes+SectorSize > d.capacityBytes {
 		err = &fs.PathError{Op: "create", Path: name, Err: syscall.ENOSPC}
 	}
 	if err == nil || cut {
-		d.change(dirOp{to: name, node: &inode{}})
+		d.recordDirOp(dirOp{newPath: name, inode: &inode{}})
 	}
 	return err
 }
@@ -304,11 +308,11 @@ func (d *Disk) Rename(oldname, newname string) error {
 	defer d.mu.Unlock()
 	oldname, newname = path.Clean(oldname), path.Clean(newname)
 	if n := d.files[oldname]; n == nil || !d.dirs[path.Dir(newname)] {
-		return d.missing("rename", oldname)
+		return d.notExistError("rename", oldname)
 	}
-	cut, err := d.begin("rename", oldname)
+	cut, err := d.beginOperation("rename", oldname)
 	if err == nil || cut {
-		d.change(dirOp{from: oldname, to: newname, node: d.files[oldname]})
+		d.recordDirOp(dirOp{oldPath: oldname, newPath: newname, inode: d.files[oldname]})
 	}
 	return err
 }
@@ -319,17 +323,17 @@ func (d *Disk) Remove(name string) error {
 	defer d.mu.Unlock()
 	name = path.Clean(name)
 	if d.files[name] == nil {
-		return d.missing("remove", name)
+		return d.notExistError("remove", name)
 	}
-	cut, err := d.begin("remove", name)
+	cut, err := d.beginOperation("remove", name)
 	if err == nil || cut {
-		d.change(dirOp{from: name, node: d.files[name]})
+		d.recordDirOp(dirOp{oldPath: name, inode: d.files[name]})
 	}
 	return err
 }
 
-func (d *Disk) missing(op, name string) error {
-	if d.off {
+func (d *Disk) notExistError(op, name string) error {
+	if d.poweredOff {
 		return ErrPowerCut
 	}
 	return &fs.PathError{Op: op, Path: name, Err: fs.ErrNotExist}
@@ -340,8 +344,8 @@ func (d *Disk) ReadDir(name string) ([]string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	name = path.Clean(name)
-	if d.off || !d.dirs[name] {
-		return nil, d.missing("readdir", name)
+	if d.poweredOff || !d.dirs[name] {
+		return nil, d.notExistError("readdir", name)
 	}
 	var names []string
 	for f := range d.files {
@@ -366,7 +370,7 @@ func (d *Disk) MkdirAll(name string) error {
 		if d.files[name] != nil {
 			return &fs.PathError{Op: "mkdir", Path: name, Err: syscall.ENOTDIR}
 		}
-		if _, err := d.begin("mkdir", name); err != nil {
+		if _, err := d.beginOperation("mkdir", name); err != nil {
 			return err
 		}
 		d.dirs[name] = true
@@ -380,14 +384,14 @@ func (d *Disk) SyncDir(name string) error {
 	defer d.mu.Unlock()
 	name = path.Clean(name)
 	if !d.dirs[name] {
-		return d.missing("syncdir", name)
+		return d.notExistError("syncdir", name)
 	}
-	cut, err := d.begin("syncdir", name)
+	cut, err := d.beginOperation("syncdir", name)
 	if err == nil {
 		d.stats.DirSyncs++
 	}
-	if (err == nil || cut && d.rng.IntN(2) == 0) && !d.lying {
-		d.syncNames(name)
+	if (err == nil || cut && d.rng.IntN(2) == 0) && !d.ignoreSyncs {
+		d.syncDirOps(name)
 	}
 	return err
 }
@@ -396,5 +400,5 @@ func (d *Disk) SyncDir(name string) error {
 func (d *Disk) String() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return fmt.Sprintf("disk of %d files, %d bytes used, %d operations, %d name changes not synced", len(d.files), d.used, d.ops, len(d.pending))
+	return fmt.Sprintf("disk of %d files, %d bytes used, %d operations, %d name changes not synced", len(d.files), d.usedBytes, d.operationCount, len(d.pendingDirOps))
 }

@@ -14,7 +14,7 @@ import (
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
-func create(t *testing.T, d vfs.FS, name string) vfs.File {
+func mustCreate(t *testing.T, d vfs.FS, name string) vfs.File {
 	t.Helper()
 	f, err := d.OpenFile(name, os.O_RDWR|os.O_CREATE)
 	if err != nil {
@@ -23,14 +23,14 @@ func create(t *testing.T, d vfs.FS, name string) vfs.File {
 	return f
 }
 
-func write(t *testing.T, f vfs.File, off int64, b []byte) {
+func mustWriteAt(t *testing.T, f vfs.File, off int64, b []byte) {
 	t.Helper()
 	if _, err := f.WriteAt(b, off); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func read(t *testing.T, d vfs.FS, name string) []byte {
+func mustReadFile(t *testing.T, d vfs.FS, name string) []byte {
 	t.Helper()
 	f, err := d.OpenFile(name, os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -58,11 +58,11 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// testFS is what the simulated disk and the operating system have to do alike.
-func testFS(t *testing.T, d vfs.FS, dir string) {
+// checkFSConformance is what the simulated disk and the operating system have to do alike.
+func checkFSConformance(t *testing.T, d vfs.FS, dir string) {
 	must(t, d.MkdirAll(dir+"/a/b"))
-	f := create(t, d, dir+"/a/b/one")
-	write(t, f, 1000, []byte("hello"))
+	f := mustCreate(t, d, dir+"/a/b/one")
+	mustWriteAt(t, f, 1000, []byte("hello"))
 	if n, err := f.Size(); n != 1005 || err != nil {
 		t.Errorf("size %d, %v: want 1005", n, err)
 	}
@@ -75,10 +75,10 @@ func testFS(t *testing.T, d vfs.FS, dir string) {
 	must(t, f.Close())
 	must(t, d.Rename(dir+"/a/b/one", dir+"/a/b/two"))
 	must(t, d.SyncDir(dir+"/a/b"))
-	if got := read(t, d, dir+"/a/b/two"); !bytes.Equal(got, append(make([]byte, 1000), "he"...)) {
+	if got := mustReadFile(t, d, dir+"/a/b/two"); !bytes.Equal(got, append(make([]byte, 1000), "he"...)) {
 		t.Errorf("content of %d bytes after rename", len(got))
 	}
-	create(t, d, dir+"/a/b/alpha").Close()
+	mustCreate(t, d, dir+"/a/b/alpha").Close()
 	names, err := d.ReadDir(dir + "/a/b")
 	if len(names) != 2 || names[0] != "alpha" || names[1] != "two" || err != nil {
 		t.Errorf("read dir: %q, %v", names, err)
@@ -87,33 +87,33 @@ func testFS(t *testing.T, d vfs.FS, dir string) {
 		t.Errorf("exclusive create: %v", err)
 	}
 	must(t, d.Remove(dir+"/a/b/two"))
-	for _, err := range []error{d.Remove(dir + "/a/b/two"), d.Rename(dir+"/x", dir+"/y"), open(d, dir+"/a/b/two"), open(d, dir+"/no/such")} {
+	for _, err := range []error{d.Remove(dir + "/a/b/two"), d.Rename(dir+"/x", dir+"/y"), tryOpen(d, dir+"/a/b/two"), tryOpen(d, dir+"/no/such")} {
 		if !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("missing file: %v", err)
 		}
 	}
 }
 
-func open(d vfs.FS, name string) error {
+func tryOpen(d vfs.FS, name string) error {
 	_, err := d.OpenFile(name, os.O_RDWR)
 	return err
 }
 
-func TestConformance(t *testing.T) {
-	t.Run("disk", func(t *testing.T) { testFS(t, vfstest.New(1), "state") })
-	t.Run("os", func(t *testing.T) { testFS(t, vfs.OS{}, filepath.ToSlash(t.TempDir())) })
+func TestFS_Conformance(t *testing.T) {
+	t.Run("disk", func(t *testing.T) { checkFSConformance(t, vfstest.New(1), "state") })
+	t.Run("os", func(t *testing.T) { checkFSConformance(t, vfs.OS{}, filepath.ToSlash(t.TempDir())) })
 }
 
-func TestSyncedSurvives(t *testing.T) {
+func TestDisk_SyncedDataSurvivesPowerCut(t *testing.T) {
 	for seed := range uint64(100) {
 		d := vfstest.New(seed)
-		f := create(t, d, "f")
+		f := mustCreate(t, d, "f")
 		want := bytes.Repeat([]byte("x"), 5000)
-		write(t, f, 0, want)
+		mustWriteAt(t, f, 0, want)
 		must(t, f.Sync())
 		must(t, d.SyncDir("."))
 		d.Restart()
-		if got := read(t, d, "f"); !bytes.Equal(got, want) {
+		if got := mustReadFile(t, d, "f"); !bytes.Equal(got, want) {
 			t.Fatalf("seed %d: %d bytes", seed, len(got))
 		}
 		if _, err := f.WriteAt(want, 0); !errors.Is(err, vfstest.ErrPowerCut) {
@@ -122,23 +122,23 @@ func TestSyncedSurvives(t *testing.T) {
 	}
 }
 
-// TestUnsyncedIsSubset checks that all outcomes happen: sectors old, new and mixed, a file that never was.
-func TestUnsyncedIsSubset(t *testing.T) {
+// TestDisk_PowerCutKeepsAnySubsetOfUnsyncedData checks that all outcomes happen: sectors old, new and mixed, a file that never was.
+func TestDisk_PowerCutKeepsAnySubsetOfUnsyncedData(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(200) {
 		d := vfstest.New(seed)
-		f := create(t, d, "f")
-		write(t, f, 0, bytes.Repeat([]byte("o"), 3*vfstest.Sector))
+		f := mustCreate(t, d, "f")
+		mustWriteAt(t, f, 0, bytes.Repeat([]byte("o"), 3*vfstest.SectorSize))
 		must(t, f.Sync())
 		must(t, d.SyncDir("."))
-		write(t, f, 0, bytes.Repeat([]byte("n"), 3*vfstest.Sector))
-		create(t, d, "g").Close()
+		mustWriteAt(t, f, 0, bytes.Repeat([]byte("n"), 3*vfstest.SectorSize))
+		mustCreate(t, d, "g").Close()
 		d.Restart()
-		got := read(t, d, "f")
+		got := mustReadFile(t, d, "f")
 		var key []byte
 		for s := range 3 {
-			sector := got[s*vfstest.Sector:][:vfstest.Sector]
-			if !bytes.Equal(sector, bytes.Repeat(sector[:1], vfstest.Sector)) {
+			sector := got[s*vfstest.SectorSize:][:vfstest.SectorSize]
+			if !bytes.Equal(sector, bytes.Repeat(sector[:1], vfstest.SectorSize)) {
 				t.Fatalf("seed %d: a sector is torn", seed)
 			}
 			key = append(key, sector[0])
@@ -154,26 +154,26 @@ func TestUnsyncedIsSubset(t *testing.T) {
 	}
 }
 
-func TestRenameIsAtomicAndMayBeLost(t *testing.T) {
+func TestDisk_UnsyncedRenameIsAtomicButMayBeLost(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(100) {
 		d := vfstest.New(seed)
 		for _, name := range []string{"old", "new"} {
-			f := create(t, d, name)
-			write(t, f, 0, []byte(name))
+			f := mustCreate(t, d, name)
+			mustWriteAt(t, f, 0, []byte(name))
 			must(t, f.Sync())
 		}
 		must(t, d.SyncDir("."))
 		must(t, d.Rename("new", "old"))
 		d.Restart()
-		seen[string(read(t, d, "old"))+"/"+string(read(t, d, "new"))] = true
+		seen[string(mustReadFile(t, d, "old"))+"/"+string(mustReadFile(t, d, "new"))] = true
 	}
 	if len(seen) != 2 || !seen["old/new"] || !seen["new/"] {
 		t.Errorf("outcomes of a rename: %v", seen)
 	}
 }
 
-func TestCutAtEveryOperation(t *testing.T) {
+func TestDisk_CutsPowerAtEveryOperation(t *testing.T) {
 	run := func(d *vfstest.Disk) error {
 		f, err := d.OpenFile("f", os.O_RDWR|os.O_CREATE)
 		if err != nil {
@@ -188,13 +188,13 @@ func TestCutAtEveryOperation(t *testing.T) {
 	}
 	d := vfstest.New(1)
 	must(t, run(d))
-	total := d.Operations()
+	total := d.OperationCount()
 	if total != 8 {
 		t.Fatalf("%d operations, want 8", total)
 	}
 	for n := 1; n <= total; n++ {
 		d := vfstest.New(1)
-		d.CutAt(n)
+		d.CutPowerAt(n)
 		if err := run(d); !errors.Is(err, vfstest.ErrPowerCut) {
 			t.Errorf("cut at %d: %v", n, err)
 		}
@@ -206,47 +206,47 @@ func TestCutAtEveryOperation(t *testing.T) {
 	}
 }
 
-func TestFull(t *testing.T) {
+func TestDisk_EnforcesCapacity(t *testing.T) {
 	d := vfstest.New(1)
-	d.SetCapacity(4 * vfstest.Sector)
-	f := create(t, d, "f")
-	write(t, f, 0, make([]byte, 3*vfstest.Sector))
-	n, err := f.WriteAt(make([]byte, 3*vfstest.Sector), 2*vfstest.Sector)
-	if !vfs.ErrFull(err) || n != 2*vfstest.Sector {
+	d.SetCapacity(4 * vfstest.SectorSize)
+	f := mustCreate(t, d, "f")
+	mustWriteAt(t, f, 0, make([]byte, 3*vfstest.SectorSize))
+	n, err := f.WriteAt(make([]byte, 3*vfstest.SectorSize), 2*vfstest.SectorSize)
+	if !vfs.IsDiskFull(err) || n != 2*vfstest.SectorSize {
 		t.Errorf("write over the limit: %d, %v", n, err)
 	}
-	write(t, f, 0, make([]byte, 4*vfstest.Sector)) // in place needs no room
-	if _, err := d.OpenFile("g", os.O_RDWR|os.O_CREATE); !vfs.ErrFull(err) {
+	mustWriteAt(t, f, 0, make([]byte, 4*vfstest.SectorSize)) // in place needs no room
+	if _, err := d.OpenFile("g", os.O_RDWR|os.O_CREATE); !vfs.IsDiskFull(err) {
 		t.Errorf("create on a full disk: %v", err)
 	}
 	must(t, d.Remove("f"))
-	if d.Used() != 0 {
-		t.Errorf("%d bytes used by nothing", d.Used())
+	if d.UsedBytes() != 0 {
+		t.Errorf("%d bytes used by nothing", d.UsedBytes())
 	}
-	write(t, create(t, d, "g"), 0, make([]byte, vfstest.Sector))
+	mustWriteAt(t, mustCreate(t, d, "g"), 0, make([]byte, vfstest.SectorSize))
 }
 
-// TestFailedSync guards the trap of Linux: after a failed sync the next one
+// TestDisk_FailedSyncMayLoseData guards the trap of Linux: after a failed sync the next one
 // succeeds, the content reads well, and is gone after the power cut.
-func TestFailedSync(t *testing.T) {
+func TestDisk_FailedSyncMayLoseData(t *testing.T) {
 	lost := 0
 	for seed := range uint64(50) {
 		d := vfstest.New(seed)
-		f := create(t, d, "f")
+		f := mustCreate(t, d, "f")
 		must(t, d.SyncDir("."))
-		write(t, f, 0, make([]byte, vfstest.Sector))
+		mustWriteAt(t, f, 0, make([]byte, vfstest.SectorSize))
 		must(t, f.Sync())
-		write(t, f, 0, bytes.Repeat([]byte("n"), vfstest.Sector))
+		mustWriteAt(t, f, 0, bytes.Repeat([]byte("n"), vfstest.SectorSize))
 		d.FailAt(1, syscall.EIO)
 		if err := f.Sync(); !errors.Is(err, syscall.EIO) {
 			t.Fatal(err)
 		}
 		must(t, f.Sync())
-		if read(t, d, "f")[0] != 'n' {
+		if mustReadFile(t, d, "f")[0] != 'n' {
 			t.Fatal("the cache forgot")
 		}
 		d.Restart()
-		if read(t, d, "f")[0] != 'n' {
+		if mustReadFile(t, d, "f")[0] != 'n' {
 			lost++
 		}
 	}
@@ -255,57 +255,57 @@ func TestFailedSync(t *testing.T) {
 	}
 }
 
-func TestFlipAndClone(t *testing.T) {
+func TestDisk_FlipBitDoesNotAffectClone(t *testing.T) {
 	d := vfstest.New(1)
-	f := create(t, d, "f")
-	write(t, f, 0, []byte{0, 0})
+	f := mustCreate(t, d, "f")
+	mustWriteAt(t, f, 0, []byte{0, 0})
 	c := d.Clone(2)
-	must(t, d.Flip("f", 1, 3))
-	if got := read(t, d, "f"); got[1] != 8 {
+	must(t, d.FlipBit("f", 1, 3))
+	if got := mustReadFile(t, d, "f"); got[1] != 8 {
 		t.Errorf("flipped: %v", got)
 	}
-	if got := read(t, c, "f"); got[1] != 0 {
+	if got := mustReadFile(t, c, "f"); got[1] != 0 {
 		t.Errorf("the clone changed: %v", got)
 	}
-	if err := d.Flip("g", 0, 0); !errors.Is(err, fs.ErrNotExist) {
+	if err := d.FlipBit("g", 0, 0); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("flip in no file: %v", err)
 	}
 }
 
-func TestLyingSync(t *testing.T) {
+func TestDisk_IgnoredSyncsLoseData(t *testing.T) {
 	lost := false
 	for seed := range uint64(20) {
 		d := vfstest.New(seed)
-		d.LyingSync(true)
-		f := create(t, d, "f")
-		write(t, f, 0, []byte("x"))
+		d.SetIgnoreSyncs(true)
+		f := mustCreate(t, d, "f")
+		mustWriteAt(t, f, 0, []byte("x"))
 		must(t, f.Sync())
 		must(t, d.SyncDir("."))
 		d.Restart()
-		lost = lost || len(read(t, d, "f")) == 0
+		lost = lost || len(mustReadFile(t, d, "f")) == 0
 	}
 	if !lost {
 		t.Error("a lying sync never lost anything")
 	}
 }
 
-// TestResume guards that a killed program loses nothing, and that the next power cut still may.
-func TestResume(t *testing.T) {
+// TestDisk_ResumeAfterKillKeepsUnsyncedData guards that a killed program loses nothing, and that the next power cut still may.
+func TestDisk_ResumeAfterKillKeepsUnsyncedData(t *testing.T) {
 	lost := false
 	for seed := range uint64(20) {
 		d := vfstest.New(seed)
-		f := create(t, d, "f")
-		write(t, f, 0, []byte("x"))
-		d.Cut()
-		d.Resume()
-		if got := read(t, d, "f"); string(got) != "x" {
+		f := mustCreate(t, d, "f")
+		mustWriteAt(t, f, 0, []byte("x"))
+		d.CutPower()
+		d.ResumeAfterKill()
+		if got := mustReadFile(t, d, "f"); string(got) != "x" {
 			t.Fatalf("after the kill: %q", got)
 		}
 		if err := f.Sync(); !errors.Is(err, vfstest.ErrPowerCut) {
 			t.Fatalf("handle of the killed program: %v", err)
 		}
 		d.Restart()
-		lost = lost || len(read(t, d, "f")) == 0
+		lost = lost || len(mustReadFile(t, d, "f")) == 0
 	}
 	if !lost {
 		t.Error("a power cut after a kill never lost anything")

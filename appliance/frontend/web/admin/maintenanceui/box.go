@@ -20,115 +20,117 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 )
 
-// boxBody is the page by which a keeper looks after a box.
-type boxBody struct {
-	page.ThisBox
-	Which     string // which form has something wrong, by what it is about
-	Unsent    string // what became of damaged notes; empty: there is none
-	Scrub     scrubNow
-	Release   string         // that runs; empty: this box does not update itself
-	File      string         // the name of update files for this kind of box
-	Pinned    bool           // it takes nothing from friends
-	Postponed string         // until when it takes nothing from friends; empty: it does
-	Old       []status.Fault // the boxes that keep the circle from what is new
-	Strangers status.Strangers
-	Key       string // of the circle, for a rented relay
-	Rented    string // the relays that are used, a line for each
-	Disk      diskNow
-	Retiring  bool   // it is leaving
-	Alone     bool   // in its circle: nobody would have what it has
-	IfLeft    string // whose files one house alone would keep without it
-	Near      []status.BoxFacts
+// maintenanceBody is the page by which a keeper looks after a box.
+type maintenanceBody struct {
+	page.BoxNames
+	FailedForm          string // which form has something wrong, by what it is about
+	CorruptJournalsText string // what became of damaged notes; empty: there is none
+	Scrub               scrubProgress
+	Release             string         // that runs; empty: this box does not update itself
+	UpdateFileName      string         // the name of update files for this kind of box
+	ReleasePinned       bool           // it takes nothing from friends
+	PostponedUntil      string         // until when it takes nothing from friends; empty: it does
+	OutdatedBoxFaults   []status.Fault // the boxes that keep the circle from what is new
+	PublicDHT           status.DiscoveryStatus
+	CircleKey           string // of the circle, for a rented relay
+	RentedRelays        string // the relays that are used, a line for each
+	DiskMove            diskMoveProgress
+	Retiring            bool   // it is leaving
+	IsOnlyBox           bool   // in its circle: nobody would have what it has
+	RetireWarning       string // whose files one house alone would keep without it
+	NearbyBoxes         []status.BoxFacts
 }
 
-// scrubNow is the part of the page that tells of reading everything again.
-type scrubNow struct {
-	page.Doing[scrub.Status]
-	Last    string // what came of the last round; empty: there was none
-	Percent int
-	Words   string // why it ended
+// scrubProgress is the part of the page that tells of reading everything again.
+type scrubProgress struct {
+	page.JobState[scrub.Status]
+	LastResult string // what came of the last round; empty: there was none
+	Percent    int
+	ErrorText  string // why it ended
 }
 
-func (p *Pages) boxPage(q *page.Request) error { return p.showBox(q, q.NewForm(), "") }
+func (p *Pages) handleMaintenancePage(q *page.Request) error {
+	return p.renderMaintenancePage(q, q.NewForm(), "")
+}
 
-func (p *Pages) showBox(q *page.Request, f *page.Form, which string) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm string) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
 	r, err := p.Status.Report(q.R.Context())
 	if err != nil {
 		return err
 	}
-	body := boxBody{ThisBox: q.ThisBox(), Which: which, IfLeft: r.IfLeft(q.Words), Strangers: r.Strangers, Key: r.Key, Rented: rentedLines(p.Strangers.Rented())}
-	if aside := p.Scrubber.Damaged(); len(aside) > 0 {
-		body.Unsent = status.Unsent(q.Words, aside, func(id ident.ShardID) bool {
-			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.Who.Name })
+	body := maintenanceBody{BoxNames: q.LocalBoxNames(), FailedForm: failedForm, RetireWarning: r.DescribeLeaveRisk(q.Translator), PublicDHT: r.Discovery, CircleKey: r.CircleID, RentedRelays: formatRentedRelays(p.ExternalPeers.RentedRelays())}
+	if corrupt := p.Scrubber.QuarantinedJournals(); len(corrupt) > 0 {
+		body.CorruptJournalsText = status.DescribeQuarantined(q.Translator, corrupt, func(id ident.ShardID) bool {
+			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.User.LoginName })
 		})
 	}
-	body.Scrub, _ = p.scrubNow(q)
-	if c := lastCheck(r, q); c != nil && body.Scrub.Last == "" {
-		body.Scrub.Last = c.Words
+	body.Scrub, _ = p.currentScrubProgress(q)
+	if c := lastScrubResult(r, q); c != nil && body.Scrub.LastResult == "" {
+		body.Scrub.LastResult = c.Description
 	}
 	for _, fault := range r.Faults {
-		if fault.Code == status.CodeOldBox {
-			body.Old = append(body.Old, fault)
+		if fault.Code == status.CodeBoxOutdated {
+			body.OutdatedBoxFaults = append(body.OutdatedBoxFaults, fault)
 		}
 	}
-	if p.Updates != nil {
-		body.Release, body.File = p.Updates.Running().Release, p.Updates.Running().Board.File(".update")
-		if until := p.Updates.Postponed(); until.After(q.Now()) {
-			body.Postponed = q.Words.Date(until.In(q.Now().Location()))
+	if p.Updater != nil {
+		body.Release, body.UpdateFileName = p.Updater.Running().Release, p.Updater.Running().Board.ReleaseFileName(".update")
+		if until := p.Updater.PostponedUntil(); until.After(q.Now()) {
+			body.PostponedUntil = q.Translator.FormatDate(until.In(q.Now().Location()))
 		}
-		wishes, err := p.Wishes.BoxWishes()
+		settings, err := p.BoxSettings.BoxSettings()
 		if err != nil {
 			return err
 		}
-		body.Pinned = wishes.Pinned
+		body.ReleasePinned = settings.NoAutoUpdate
 	}
-	if body.Near, err = p.Near.Neighbours(q.R.Context()); err != nil {
+	if body.NearbyBoxes, err = p.NearbyBoxes.UnconfirmedNeighbours(q.R.Context()); err != nil {
 		return err
 	}
-	now, _ := p.retire.Look()
-	body.Retiring, body.Alone = now.Running, p.Leaving.Alone()
-	body.Disk, _ = p.diskNow(q)
-	return q.Show("care", page.Page{Title: q.Say("care.title"), Tab: "me", Form: f, Body: body, Live: body.Scrub.Running || body.Disk.Running})
+	progress, _ := p.retireJob.Snapshot()
+	body.Retiring, body.IsOnlyBox = progress.Running, p.Retirer.IsOnlyMember()
+	body.DiskMove, _ = p.currentDiskMoveProgress(q)
+	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "me", Form: f, Body: body, AutoUpdates: body.Scrub.Running || body.DiskMove.Running})
 }
 
-// scrubNow tells how far the reading is.
-func (p *Pages) scrubNow(q *page.Request) (now scrubNow, change <-chan struct{}) {
-	now.Doing, change = p.scrub.Look()
-	now.Percent = int(100 * min(now.State.Round.Bytes, now.State.Total) / max(now.State.Total, 1))
+// scrubProgress tells how far the reading is.
+func (p *Pages) currentScrubProgress(q *page.Request) (progress scrubProgress, changed <-chan struct{}) {
+	progress.JobState, changed = p.scrubJob.Snapshot()
+	progress.Percent = int(100 * min(progress.Progress.CurrentPass.BytesRead, progress.Progress.TotalBytes) / max(progress.Progress.TotalBytes, 1))
 	switch {
-	case now.Running || !now.Begun:
-	case now.Err != nil:
-		now.Words = q.Why(now.Err)
+	case progress.Running || !progress.Started:
+	case progress.Err != nil:
+		progress.ErrorText = q.ErrorMessage(progress.Err)
 	default:
-		now.Last = status.CheckOf(q.Words, now.State, q.Now()).Sentence(q.Words)
+		progress.LastResult = status.NewScrubResult(q.Translator, progress.Progress, q.Now()).FullDescription(q.Translator)
 	}
-	return now, change
+	return progress, changed
 }
 
-// giveUpUnsent removes the damaged notes of what no other house has yet.
-func (p *Pages) giveUpUnsent(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleDiscardCorruptJournals removes the damaged notes of what no other house has yet.
+func (p *Pages) handleDiscardCorruptJournals(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	if err := p.Scrubber.GiveUpDamaged(); err != nil {
+	if err := p.Scrubber.DiscardQuarantinedJournals(); err != nil {
 		return err
 	}
-	q.Tell("/box/care", page.Note{Text: q.Say("unsent.done", "box", q.ThisBox().Box)})
+	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("unsent.done", "box", q.LocalBoxNames().Box)})
 	return nil
 }
 
-// beginScrub has the box read everything again that it keeps.
-func (p *Pages) beginScrub(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleStartScrub has the box read everything again that it keeps.
+func (p *Pages) handleStartScrub(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	p.scrub.Begin(q, scrub.Status{}, func(ctx context.Context, tell func(func(*scrub.Status))) error {
-		last, err := p.Scrubber.Scrub(ctx, func(now scrub.Status) { tell(func(s *scrub.Status) { *s = now }) })
+	p.scrubJob.Start(q, scrub.Status{}, func(ctx context.Context, report func(func(*scrub.Status))) error {
+		last, err := p.Scrubber.Scrub(ctx, func(progress scrub.Status) { report(func(s *scrub.Status) { *s = progress }) })
 		if err == nil {
-			tell(func(s *scrub.Status) { *s = scrub.Status{Last: last} })
+			report(func(s *scrub.Status) { *s = scrub.Status{LastPass: last} })
 		}
 		return err
 	})
@@ -136,74 +138,74 @@ func (p *Pages) beginScrub(q *page.Request) error {
 	return nil
 }
 
-func (p *Pages) liveScrub(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+func (p *Pages) handleLiveScrub(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		now, change := p.scrubNow(q)
-		html, err := q.Part("care", "scrub", now)
-		return html, change, err
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		progress, changed := p.currentScrubProgress(q)
+		html, err := q.RenderFragment("care", "scrub", progress)
+		return html, changed, err
 	})
 }
 
-// strangers switches the help of strangers.
-func (p *Pages) strangers(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleSetPublicDHT switches the help of strangers.
+func (p *Pages) handleSetPublicDHT(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	on, said := f.Get("may") == "yes", "strangers.off"
+	on, messageKey := f.Get("may") == "yes", "strangers.off"
 	if on {
-		said = "strangers.on"
+		messageKey = "strangers.on"
 	}
-	if err := p.Strangers.SetStrangers(on); err != nil {
+	if err := p.ExternalPeers.SetPublicDHTEnabled(on); err != nil {
 		return err
 	}
-	q.Tell("/box/care", page.Note{Text: q.Say(said)})
+	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate(messageKey)})
 	return nil
 }
 
-// rent has the circle reached through the relays that were typed: what the relay printed will do.
-func (p *Pages) rent(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleSetRentedRelays has the circle reached through the relays that were typed: what the relay printed will do.
+func (p *Pages) handleSetRentedRelays(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	var relays []addrbook.Rented
+	var relays []addrbook.RentedRelay
 	for word := range strings.FieldsSeq(f.Get("relays")) {
 		if !strings.Contains(word, "@") {
 			continue // of the command that it is a part of
 		}
-		r, err := addrbook.ParseRented(word)
-		if err != nil || len(relays) == addrbook.MaxRented {
-			f.Wrong("relays", "rented.wrong")
-			return p.showBox(q, f, "relays")
+		r, err := addrbook.ParseRentedRelay(word)
+		if err != nil || len(relays) == addrbook.MaxRentedRelays {
+			f.AddError("relays", "rented.wrong")
+			return p.renderMaintenancePage(q, f, "relays")
 		}
 		relays = append(relays, r)
 	}
 	if len(relays) == 0 && f.Get("relays") != "" {
-		f.Wrong("relays", "rented.wrong")
-		return p.showBox(q, f, "relays")
+		f.AddError("relays", "rented.wrong")
+		return p.renderMaintenancePage(q, f, "relays")
 	}
-	if err := p.Strangers.Rent(relays); err != nil {
+	if err := p.ExternalPeers.SetRentedRelays(relays); err != nil {
 		return err
 	}
-	said := "rented.done"
+	messageKey := "rented.done"
 	if len(relays) == 0 {
-		said = "rented.none"
+		messageKey = "rented.none"
 	}
-	q.Tell("/box/care", page.Note{Text: q.Say(said)})
+	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate(messageKey)})
 	return nil
 }
 
-func rentedLines(relays []addrbook.Rented) string {
+func formatRentedRelays(relays []addrbook.RentedRelay) string {
 	var lines []string
 	for _, r := range relays {
 		lines = append(lines, r.String())
@@ -211,16 +213,16 @@ func rentedLines(relays []addrbook.Rented) string {
 	return strings.Join(lines, "\n")
 }
 
-// elsewhere notes that a box which is near stands in another house all the same.
-func (p *Pages) elsewhere(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleConfirmOtherHouse notes that a box which is near stands in another house all the same.
+func (p *Pages) handleConfirmOtherHouse(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	near, err := p.Near.Neighbours(q.R.Context())
+	near, err := p.NearbyBoxes.UnconfirmedNeighbours(q.R.Context())
 	if err != nil {
 		return err
 	}
@@ -228,104 +230,106 @@ func (p *Pages) elsewhere(q *page.Request) error {
 		if string(b.ID) != f.Get("which") {
 			continue
 		}
-		err := p.Wishes.Wish(q.R.Context(), q.Who.Account, func(s *circlestate.BoxSettings) { s.Elsewhere = append(slices.Clone(s.Elsewhere), b.ID) })
+		err := p.BoxSettings.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) {
+			s.BoxesInOtherHouses = append(slices.Clone(s.BoxesInOtherHouses), b.ID)
+		})
 		if err != nil {
 			return err
 		}
-		q.Tell("/box/care", page.Note{Text: q.Say("same.done", "box", b.Name)})
+		q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("same.done", "box", b.Name)})
 		return nil
 	}
 	q.Redirect("/box/care")
 	return nil
 }
 
-// updatePatience is how long an update may take to arrive and be written.
-const updatePatience = 30 * time.Minute
+// updateTimeout is how long an update may take to arrive and be written.
+const updateTimeout = 30 * time.Minute
 
-// install takes an update: the box restarts when it is in its place.
-func (p *Pages) install(q *page.Request) error {
-	if !q.KeepsThis() || p.Updates == nil {
-		return q.NotYourBox()
+// handleUploadUpdate takes an update: the box restarts when it is in its place.
+func (p *Pages) handleUploadUpdate(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() || p.Updater == nil {
+		return q.RenderNotYourBox()
 	}
-	again := func(text string) error {
+	rerender := func(text string) error {
 		f := q.NewForm()
 		f.Errors["update"] = text
-		return p.showBox(q, f, "update")
+		return p.renderMaintenancePage(q, f, "update")
 	}
-	part, err := filePart(q)
+	part, err := updateFilePart(q)
 	if err != nil {
-		return again(q.Say("need.files"))
+		return rerender(q.Translate("need.files"))
 	}
-	ctx, end := context.WithTimeout(q.R.Context(), updatePatience)
-	defer end()
-	fresh, err := p.Updates.Install(ctx, part)
+	ctx, cancel := context.WithTimeout(q.R.Context(), updateTimeout)
+	defer cancel()
+	release, err := p.Updater.Install(ctx, part)
 	if err != nil {
 		q.Logger.Warn("update refused", "err", err)
 		io.Copy(io.Discard, q.R.Body) // a browser that still sends may lose the answer (RFC 9112, 9.6)
-		return again(update.Explain(q.Words, err))
+		return rerender(update.DescribeError(q.Translator, err))
 	}
-	return p.installed(q, fresh)
+	return p.renderUpdateInstalled(q, release)
 }
 
-// fetchUpdate takes an update from an address, also when the phone that said so sleeps meanwhile.
-func (p *Pages) fetchUpdate(q *page.Request) error {
-	if !q.KeepsThis() || p.Updates == nil {
-		return q.NotYourBox()
+// handleFetchUpdate takes an update from an address, also when the phone that said so sleeps meanwhile.
+func (p *Pages) handleFetchUpdate(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() || p.Updater == nil {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	if !f.Needs("update-from") {
-		return p.showBox(q, f, "update-from")
+	if !f.Require("update-from") {
+		return p.renderMaintenancePage(q, f, "update-from")
 	}
-	ctx, end := context.WithTimeout(context.WithoutCancel(q.R.Context()), updatePatience)
-	defer end()
-	fresh, err := p.Updates.FromURL(ctx, f.Get("update-from"))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), updateTimeout)
+	defer cancel()
+	release, err := p.Updater.InstallFromURL(ctx, f.Get("update-from"))
 	if err != nil {
 		q.Logger.Warn("update refused", "err", err)
-		f.Errors["update-from"] = update.Explain(q.Words, err)
-		return p.showBox(q, f, "update-from")
+		f.Errors["update-from"] = update.DescribeError(q.Translator, err)
+		return p.renderMaintenancePage(q, f, "update-from")
 	}
-	return p.installed(q, fresh)
+	return p.renderUpdateInstalled(q, release)
 }
 
-// postponed is for how long a page puts updates off.
-const postponed = 7 * 24 * time.Hour
+// postponeDuration is for how long a page puts updates off.
+const postponeDuration = 7 * 24 * time.Hour
 
-// when has the box take what friends have, put it off, or stay as it is.
-func (p *Pages) when(q *page.Request) error {
-	if !q.KeepsThis() || p.Updates == nil {
-		return q.NotYourBox()
+// handleSetUpdatePolicy has the box take what friends have, put it off, or stay as it is.
+func (p *Pages) handleSetUpdatePolicy(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() || p.Updater == nil {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	said := f.Get("when")
+	choice := f.Get("when")
 	until, pinned := time.Time{}, false
-	switch said {
+	switch choice {
 	case "later":
-		until = q.Now().Add(postponed)
+		until = q.Now().Add(postponeDuration)
 	case "never":
 		pinned = true
 	default:
-		said = "now"
+		choice = "now"
 	}
-	err = p.Wishes.Wish(q.R.Context(), q.Who.Account, func(s *circlestate.BoxSettings) { s.Pinned = pinned })
+	err = p.BoxSettings.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) { s.NoAutoUpdate = pinned })
 	if err == nil {
-		err = p.Updates.Postpone(until)
+		err = p.Updater.Postpone(until)
 	}
 	if err != nil {
 		return err
 	}
-	q.Tell("/box/care", page.Note{Text: q.Say("update.said."+said, "box", q.ThisBox().Box)})
+	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("update.said."+choice, "box", q.LocalBoxNames().Box)})
 	return nil
 }
 
-// filePart returns the first file of an upload.
-func filePart(q *page.Request) (*multipart.Part, error) {
-	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, update.MaxUpload+page.MaxForm)
+// updateFilePart returns the first file of an upload.
+func updateFilePart(q *page.Request) (*multipart.Part, error) {
+	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, update.MaxFileSize+page.MaxFormBytes)
 	mr, err := q.R.MultipartReader()
 	if err != nil {
 		return nil, err
@@ -341,97 +345,99 @@ func filePart(q *page.Request) (*multipart.Part, error) {
 	}
 }
 
-// leaving is how far a box is that leaves.
-type leaving struct {
-	circle.Leaving
-	Told bool // it has said so once
+// retireState is how far a box is that leaves.
+type retireState struct {
+	circle.RetireProgress
+	HasProgress bool // it has said so once
 }
 
 // retireBody is the page of a box that leaves, or has left.
 type retireBody struct {
-	page.Doing[leaving]
-	Box   string
-	Words string // why it stays
+	page.JobState[retireState]
+	Box       string
+	ErrorText string // why it stays
 
 	Form      *page.Form // to use the box anew
 	NeedsCode bool
 }
 
-func (p *Pages) retireNow(q *page.Request) (b retireBody, change <-chan struct{}) {
-	b.Doing, change = p.retire.Look()
-	if b.Box = q.ThisBox().Box; b.Err != nil {
-		b.Words = q.Why(b.Err)
+func (p *Pages) currentRetireBody(q *page.Request) (b retireBody, changed <-chan struct{}) {
+	b.JobState, changed = p.retireJob.Snapshot()
+	if b.Box = q.LocalBoxNames().Box; b.Err != nil {
+		b.ErrorText = q.ErrorMessage(b.Err)
 		if errors.Is(b.Err, context.Canceled) {
-			b.Words = q.Say("retire.stopped")
+			b.ErrorText = q.Translate("retire.stopped")
 		}
 	}
-	b.Form, b.NeedsCode = q.NewForm(), p.Claim.NeedsCode(q.From())
-	return b, change
+	b.Form, b.NeedsCode = q.NewForm(), p.ClaimGuard.NeedsCode(q.ClientAddr())
+	return b, changed
 }
 
-// retirePage is open to all once the box has left: it knows nobody any more.
-func (p *Pages) retirePage(q *page.Request) error {
-	if p.Leaving.Left() {
-		return p.showLeft(q, q.NewForm())
+// handleRetirePage is open to all once the box has left: it knows nobody any more.
+func (p *Pages) handleRetirePage(q *page.Request) error {
+	if p.Retirer.HasRetired() {
+		return p.renderRetiredPage(q, q.NewForm())
 	}
-	b, _ := p.retireNow(q)
+	b, _ := p.currentRetireBody(q)
 	switch {
-	case q.Who.Account == "":
-		q.LogIn()
+	case q.User.Account == "":
+		q.RedirectToLogin()
 		return nil
-	case !q.KeepsThis():
-		return q.NotYourBox()
-	case !b.Begun:
+	case !q.IsKeeperOfThisBox():
+		return q.RenderNotYourBox()
+	case !b.Started:
 		q.Redirect("/box/care")
 		return nil
 	}
-	return q.Show("retire", page.Page{Title: q.Say("retire.title"), Tab: "me", Body: b, Live: b.Running})
+	return q.Render("retire", page.Page{Title: q.Translate("retire.title"), ActiveTab: "me", Body: b, AutoUpdates: b.Running})
 }
 
-func (p *Pages) liveRetire(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+func (p *Pages) handleLiveRetire(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		b, change := p.retireNow(q)
-		html, err := q.Part("retire", "now", b)
-		return html, change, err
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		b, changed := p.currentRetireBody(q)
+		html, err := q.RenderFragment("retire", "now", b)
+		return html, changed, err
 	})
 }
 
-// beginRetire has the box leave, once its name was typed and the password is the keeper's.
-func (p *Pages) beginRetire(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleStartRetire has the box leave, once its name was typed and the password is the keeper's.
+func (p *Pages) handleStartRetire(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	again := func(f *page.Form) error { return p.showBox(q, f, "retire") }
-	if !f.Needs("box-name") {
-		return again(f)
+	rerender := func(f *page.Form) error { return p.renderMaintenancePage(q, f, "retire") }
+	if !f.Require("box-name") {
+		return rerender(f)
 	}
-	if f.Get("box-name") != q.ThisBox().Box {
-		f.Wrong("box-name", "retire.name", "box", q.ThisBox().Box)
-		return again(f)
+	if f.Get("box-name") != q.LocalBoxNames().Box {
+		f.AddError("box-name", "retire.name", "box", q.LocalBoxNames().Box)
+		return rerender(f)
 	}
-	p.retire.Begin(q, leaving{}, func(ctx context.Context, tell func(func(*leaving))) error {
-		return p.Leaving.Retire(ctx, func(now circle.Leaving) { tell(func(l *leaving) { *l = leaving{now, true} }) })
+	p.retireJob.Start(q, retireState{}, func(ctx context.Context, report func(func(*retireState))) error {
+		return p.Retirer.Retire(ctx, func(progress circle.RetireProgress) {
+			report(func(l *retireState) { *l = retireState{progress, true} })
+		})
 	})
 	q.Redirect("/box/retire")
 	return nil
 }
 
-// stay has the box stay after all.
-func (p *Pages) stay(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleCancelRetire has the box stay after all.
+func (p *Pages) handleCancelRetire(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	p.retire.Stop()
-	if err := p.Leaving.StayAfterAll(q.R.Context()); err != nil {
+	p.retireJob.Stop()
+	if err := p.Retirer.CancelRetire(q.R.Context()); err != nil {
 		return err
 	}
-	q.Tell("/box/care", page.Note{Text: q.Say("retire.stays", "box", q.ThisBox().Box)})
+	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("retire.stays", "box", q.LocalBoxNames().Box)})
 	return nil
 }

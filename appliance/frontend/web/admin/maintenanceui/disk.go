@@ -10,67 +10,67 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// diskNow is the part of the page that tells of a disk to which the data is to move.
-type diskNow struct {
-	page.Doing[string]
-	Targets []datadisk.Target
-	Words   string // why it ended
+// diskMoveProgress is the part of the page that tells of a disk to which the data is to move.
+type diskMoveProgress struct {
+	page.JobState[string]
+	AvailableDisks []datadisk.Candidate
+	ErrorText      string // why it ended
 }
 
-func (p *Pages) diskNow(q *page.Request) (now diskNow, change <-chan struct{}) {
+func (p *Pages) currentDiskMoveProgress(q *page.Request) (progress diskMoveProgress, changed <-chan struct{}) {
 	if p.Disks == nil {
-		return now, nil
+		return progress, nil
 	}
-	now.Doing, change = p.disk.Look()
-	if !now.Begun || now.Err != nil {
-		now.Targets = p.Disks.Targets()
+	progress.JobState, changed = p.diskMoveJob.Snapshot()
+	if !progress.Started || progress.Err != nil {
+		progress.AvailableDisks = p.Disks.Candidates()
 	}
-	if r, ok := errors.AsType[*flash.Refusal](now.Err); ok && r.Code != "" {
-		now.Words = q.Say("disk.wrong."+r.Code, r.About...)
-	} else if now.Err != nil {
-		now.Words = q.Say("disk.failed")
+	if r, ok := errors.AsType[*flash.RefusedError](progress.Err); ok && r.Code != "" {
+		progress.ErrorText = q.Translate("disk.wrong."+r.Code, r.Details...)
+	} else if progress.Err != nil {
+		progress.ErrorText = q.Translate("disk.failed")
 	}
-	return now, change
+	return progress, changed
 }
 
-// beginDisk erases the disk whose name was typed, and has the box move there.
-func (p *Pages) beginDisk(q *page.Request) error {
-	if !q.KeepsThis() || p.Disks == nil {
-		return q.NotYourBox()
+// handleStartDiskMove erases the disk whose name was typed, and has the box move there.
+func (p *Pages) handleStartDiskMove(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() || p.Disks == nil {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	again := func(f *page.Form) error { return p.showBox(q, f, "disk") }
-	if !f.Needs("disk-name") {
-		return again(f)
+	rerender := func(f *page.Form) error { return p.renderMaintenancePage(q, f, "disk") }
+	if !f.Require("disk-name") {
+		return rerender(f)
 	}
-	called := slices.DeleteFunc(slices.Clone(p.Disks.Targets()), func(t datadisk.Target) bool { return !t.Called(f.Get("disk-name")) })
-	switch len(called) {
+	matches := slices.DeleteFunc(slices.Clone(p.Disks.Candidates()), func(t datadisk.Candidate) bool { return !t.MatchesName(f.Get("disk-name")) })
+	switch len(matches) {
 	case 0:
-		f.Wrong("disk-name", "disk.name")
-		return again(f)
+		f.AddError("disk-name", "disk.name")
+		return rerender(f)
 	case 1:
 	default: // one may have a box's files, and the other nothing
-		f.Wrong("disk-name", "disk.alike")
-		return again(f)
+		f.AddError("disk-name", "disk.alike")
+		return rerender(f)
 	}
-	p.disk.Begin(q, called[0].Name, func(ctx context.Context, _ func(func(*string))) error {
-		_, err := p.Disks.Choose(ctx, called[0].Device, f.Get("disk-name"))
+	p.diskMoveJob.Start(q, matches[0].Name, func(ctx context.Context, _ func(func(*string))) error {
+		_, err := p.Disks.FormatAndAssign(ctx, matches[0].Device, f.Get("disk-name"))
 		return err
 	})
 	q.Redirect("/box/care#disk")
 	return nil
 }
 
-func (p *Pages) liveDisk(q *page.Request) error {
-	if !q.KeepsThis() || p.Disks == nil {
-		return q.NotYourBox()
+func (p *Pages) handleLiveDiskMove(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() || p.Disks == nil {
+		return q.RenderNotYourBox()
 	}
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		now, change := p.diskNow(q)
-		html, err := q.Part("care", "disk", now)
-		return html, change, err
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		progress, changed := p.currentDiskMoveProgress(q)
+		html, err := q.RenderFragment("care", "disk", progress)
+		return html, changed, err
 	})
 }

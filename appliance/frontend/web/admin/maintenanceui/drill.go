@@ -9,20 +9,20 @@ import (
 	"redhen/appliance/health/status"
 )
 
-// drilling is a fire drill that is under way, or has ended.
-type drilling struct {
+// drillState is a fire drill that is under way, or has ended.
+type drillState struct {
 	House  string
 	Stage  string
-	Proofs []drill.Proof
+	Proofs []drill.ProbeResult
 	Report *drill.Report
 }
 
-// Steps is how far it is: 0 asking, 1 silent, 2 back.
-func (d drilling) Steps() int {
+// StepIndex is how far it is: 0 asking, 1 silent, 2 back.
+func (d drillState) StepIndex() int {
 	switch {
-	case d.Report != nil || d.Stage == drill.StageBack:
+	case d.Report != nil || d.Stage == drill.StageRecovered:
 		return 2
-	case d.Stage == drill.StageSilent || d.Stage == drill.StageProof:
+	case d.Stage == drill.StageOffline || d.Stage == drill.StageProbed:
 		return 1
 	}
 	return 0
@@ -30,94 +30,94 @@ func (d drilling) Steps() int {
 
 // drillBody is the page of the fire drills.
 type drillBody struct {
-	Houses   []string // that may play dead: all but this one
-	Last     *lastDrill
-	Mine     bool // the person keeps the box that answers
-	Consents bool
-	Box      string
-	Now      drillNow
+	CandidateHouses  []string // that may play dead: all but this one
+	LastDrill        *drillSummary
+	IsBoxKeeper      bool // the person keeps the box that answers
+	ConsentsToDrills bool
+	Box              string
+	Progress         drillProgress
 }
 
-// drillNow is the part that is kept up to date.
-type drillNow struct {
-	page.Doing[drilling]
-	Words string // what came of it
-	Good  bool
+// drillProgress is the part that is kept up to date.
+type drillProgress struct {
+	page.JobState[drillState]
+	ResultText string // what came of it
+	Passed     bool
 }
 
-type lastDrill struct {
-	When, Words string
-	Good        bool
-	Proofs      []drill.Proof
+type drillSummary struct {
+	EndedAt, ResultText string
+	Passed              bool
+	Proofs              []drill.ProbeResult
 }
 
-func (p *Pages) drillPage(q *page.Request) error { return p.showDrill(q, q.NewForm()) }
+func (p *Pages) handleDrillPage(q *page.Request) error { return p.renderDrillPage(q, q.NewForm()) }
 
-func (p *Pages) showDrill(q *page.Request, f *page.Form) error {
+func (p *Pages) renderDrillPage(q *page.Request, f *page.Form) error {
 	if !q.IsKeeper() {
-		return q.KeepersOnly()
+		return q.RenderKeepersOnly()
 	}
 	r, err := p.Status.Report(q.R.Context())
 	if err != nil {
 		return err
 	}
-	body := drillBody{Houses: mayPlayDead(r), Mine: q.KeepsThis(), Consents: p.Consents(), Box: q.ThisBox().Box}
-	body.Now, _ = p.drillNow(q)
-	if last, ok := p.Drills.Last(); ok && !body.Now.Begun {
-		body.Last = &lastDrill{q.When(time.UnixMilli(last.Ended)), last.Sentence(q.Words), last.Good(), last.Proofs}
+	body := drillBody{CandidateHouses: drillCandidates(r), IsBoxKeeper: q.IsKeeperOfThisBox(), ConsentsToDrills: p.ConsentsToDrills(), Box: q.LocalBoxNames().Box}
+	body.Progress, _ = p.currentDrillProgress(q)
+	if last, ok := p.Drills.LastReport(); ok && !body.Progress.Started {
+		body.LastDrill = &drillSummary{q.FormatTime(time.UnixMilli(last.EndedAt)), last.Summary(q.Translator), last.Passed(), last.ProbeResults}
 	}
-	return q.Show("drill", page.Page{Title: q.Say("drill.title"), Tab: "circle", Form: f, Body: body, Live: body.Now.Running})
+	return q.Render("drill", page.Page{Title: q.Translate("drill.title"), ActiveTab: "circle", Form: f, Body: body, AutoUpdates: body.Progress.Running})
 }
 
-// mayPlayDead names the other houses, those in reach first.
-func mayPlayDead(r status.Report) (names []string) {
-	var dark []string
+// drillCandidates names the other houses, those in reach first.
+func drillCandidates(r status.Report) (names []string) {
+	var offline []string
 	for _, h := range r.Houses {
 		switch {
-		case h.Here:
-		case h.Reached.How == status.Away:
-			dark = append(dark, h.Name)
+		case h.IsLocal:
+		case h.Connection.Kind == status.ConnOffline:
+			offline = append(offline, h.Name)
 		default:
 			names = append(names, h.Name)
 		}
 	}
-	return append(names, dark...)
+	return append(names, offline...)
 }
 
-// drillNow tells how far the drill is, and what came of it.
-func (p *Pages) drillNow(q *page.Request) (now drillNow, change <-chan struct{}) {
-	now.Doing, change = p.drill.Look()
+// drillProgress tells how far the drill is, and what came of it.
+func (p *Pages) currentDrillProgress(q *page.Request) (progress drillProgress, changed <-chan struct{}) {
+	progress.JobState, changed = p.drillJob.Snapshot()
 	switch {
-	case now.Running || !now.Begun:
-	case now.Err != nil:
-		now.Words = q.Why(now.Err)
+	case progress.Running || !progress.Started:
+	case progress.Err != nil:
+		progress.ResultText = q.ErrorMessage(progress.Err)
 	default:
-		now.Words, now.Good = now.State.Report.Sentence(q.Words), now.State.Report.Good()
+		progress.ResultText, progress.Passed = progress.Progress.Report.Summary(q.Translator), progress.Progress.Report.Passed()
 	}
-	return now, change
+	return progress, changed
 }
 
-// beginDrill has a house play dead.
-func (p *Pages) beginDrill(q *page.Request) error {
-	f, err := q.Form()
+// handleStartDrill has a house play dead.
+func (p *Pages) handleStartDrill(q *page.Request) error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	if !q.IsKeeper() || !f.Needs("house", "password") {
-		return p.showDrill(q, f)
+	if !q.IsKeeper() || !f.Require("house", "password") {
+		return p.renderDrillPage(q, f)
 	}
-	house, who, password := f.Get("house"), q.Who.Name, f.Get("password")
-	p.drill.Begin(q, drilling{House: house}, func(ctx context.Context, tell func(func(*drilling))) error {
-		report, err := p.Drills.Run(ctx, house, who, password, func(s drill.Step) {
-			tell(func(d *drilling) {
+	house, keeper, password := f.Get("house"), q.User.LoginName, f.Get("password")
+	p.drillJob.Start(q, drillState{House: house}, func(ctx context.Context, report func(func(*drillState))) error {
+		result, err := p.Drills.Run(ctx, house, keeper, password, func(s drill.Progress) {
+			report(func(d *drillState) {
 				d.Stage = s.Stage
-				if s.Proof != nil {
-					d.Proofs = append(d.Proofs[:len(d.Proofs):len(d.Proofs)], *s.Proof)
+				if s.ProbeResult != nil {
+					d.Proofs = append(d.Proofs[:len(d.Proofs):len(d.Proofs)], *s.ProbeResult)
 				}
 			})
 		})
 		if err == nil {
-			tell(func(d *drilling) { d.Report = &report })
+			report(func(d *drillState) { d.Report = &result })
 		}
 		return err
 	})
@@ -125,43 +125,43 @@ func (p *Pages) beginDrill(q *page.Request) error {
 	return nil
 }
 
-func (p *Pages) liveDrill(q *page.Request) error {
+func (p *Pages) handleLiveDrill(q *page.Request) error {
 	if !q.IsKeeper() {
-		return q.KeepersOnly()
+		return q.RenderKeepersOnly()
 	}
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		now, change := p.drillNow(q)
-		html, err := q.Part("drill", "now", now)
-		return html, change, err
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		progress, changed := p.currentDrillProgress(q)
+		html, err := q.RenderFragment("drill", "now", progress)
+		return html, changed, err
 	})
 }
 
-// consent has this box take part in drills, or not.
-func (p *Pages) consent(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleSetDrillConsent has this box take part in drills, or not.
+func (p *Pages) handleSetDrillConsent(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	consents, said := f.Get("part") == "yes", "drill.consent.no"
+	consents, messageKey := f.Get("part") == "yes", "drill.consent.no"
 	if consents {
-		said = "drill.consent.yes"
+		messageKey = "drill.consent.yes"
 	}
 	if err := p.Drills.SetConsent(q.R.Context(), consents); err != nil {
 		return err
 	}
-	q.Tell("/circle/drill", page.Note{Text: q.Say(said, "box", q.ThisBox().Box)})
+	q.RedirectFlash("/circle/drill", page.Flash{Text: q.Translate(messageKey, "box", q.LocalBoxNames().Box)})
 	return nil
 }
 
-// lastCheck is what came of the last round of reading everything again.
-func lastCheck(r status.Report, q *page.Request) (c *status.Check) {
+// lastScrubResult is what came of the last round of reading everything again.
+func lastScrubResult(r status.Report, q *page.Request) (c *status.ScrubResult) {
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
-			if b.ID == q.Box {
-				c = b.Check
+			if b.ID == q.BoxID {
+				c = b.Scrub
 			}
 		}
 	}

@@ -8,13 +8,13 @@ import (
 )
 
 // Whoever asks for a fire drill is offered a house that can take part before one that is dark.
-func TestHousesInReachPlayDeadFirst(t *testing.T) {
+func TestDrillCandidates_OnlineHousesFirst(t *testing.T) {
 	r := status.Report{Houses: []status.House{
-		{Name: "Dark", Reached: status.Reached{How: status.Away}},
-		{Name: "Here", Here: true},
-		{Name: "Lit", Reached: status.Reached{How: status.Direct}},
+		{Name: "Dark", Connection: status.Connection{Kind: status.ConnOffline}},
+		{Name: "Here", IsLocal: true},
+		{Name: "Lit", Connection: status.Connection{Kind: status.ConnDirect}},
 	}}
-	if got := mayPlayDead(r); !slices.Equal(got, []string{"Lit", "Dark"}) {
+	if got := drillCandidates(r); !slices.Equal(got, []string{"Lit", "Dark"}) {
 		t.Errorf("offered: %q", got)
 	}
 }

@@ -12,116 +12,118 @@ import (
 	"redhen/provision/text/translit"
 )
 
-// takeOverFor is how long a page waits for a takeover, which reads the whole log.
-const takeOverFor = 30 * time.Second
+// takeoverTimeout is how long a page waits for a takeover, which reads the whole log.
+const takeoverTimeout = 30 * time.Second
 
 // takeoverBody asks which houses are lost for good.
 type takeoverBody struct {
-	page.ThisBox
-	Dark    []darkHouse
-	Instead bool // whoever looks signs for the keeper of this box
+	page.BoxNames
+	OfflineHouses     []offlineHouse
+	SignsAsSubstitute bool // whoever looks signs for the keeper of this box
 }
 
-// darkHouse is a house that is not in reach, with the field for its name.
-type darkHouse struct {
-	status.Brief
-	Field string // the name of the field
-	Value string // what was typed
+// offlineHouse is a house that is not in reach, with the field for its name.
+type offlineHouse struct {
+	status.RemovalPreview
+	FieldName string // the name of the field
+	TypedName string // what was typed
 }
 
-func (p *Pages) takeoverPage(q *page.Request) error { return p.showTakeover(q, q.NewForm()) }
+func (p *Pages) handleTakeoverPage(q *page.Request) error {
+	return p.renderTakeoverPage(q, q.NewForm())
+}
 
-// dark are the houses that are not in reach, with what was typed for each.
-func (p *Pages) dark(q *page.Request, f *page.Form) (list []darkHouse, err error) {
+// listOfflineHouses are the houses that are not in reach, with what was typed for each.
+func (p *Pages) listOfflineHouses(q *page.Request, f *page.Form) (list []offlineHouse, err error) {
 	r, err := p.Status.Report(q.R.Context())
 	if err != nil {
 		return nil, err
 	}
-	for i, b := range r.Dark(q.Words) {
-		h := darkHouse{Brief: b, Field: fmt.Sprint("house", i+1)}
-		h.Value = f.Get(h.Field)
+	for i, b := range r.PreviewOfflineHouses(q.Translator) {
+		h := offlineHouse{RemovalPreview: b, FieldName: fmt.Sprint("house", i+1)}
+		h.TypedName = f.Get(h.FieldName)
 		list = append(list, h)
 	}
 	return list, nil
 }
 
-// mayTakeOver reports whether whoever looks can sign a takeover here, or else tells who can.
-func (p *Pages) mayTakeOver(q *page.Request) (whom page.Message, ok bool) {
-	whom = page.Message{Title: q.Say("takeover.ask"), Text: q.Say("takeover.ask.text", "house", q.ThisBox().House), Link: "/circle", LinkText: q.Say("back.circle")}
-	others, needed := p.Losses.Instead()
+// canTakeOver reports whether whoever looks can sign a takeover here, or else tells who can.
+func (p *Pages) canTakeOver(q *page.Request) (referral page.Message, ok bool) {
+	referral = page.Message{Title: q.Translate("takeover.ask"), Text: q.Translate("takeover.ask.text", "house", q.LocalBoxNames().House), Link: "/circle", LinkText: q.Translate("back.circle")}
+	substitutes, needed := p.Losses.SubstituteSigners()
 	switch {
 	case !needed:
-		return whom, q.KeepsThis()
-	case len(others.All) == 0:
-		whom.Title, whom.Text = q.Say("signs.instead.nobody.head"), q.Say("signs.instead.nobody")
+		return referral, q.IsKeeperOfThisBox()
+	case len(substitutes.All) == 0:
+		referral.Title, referral.Text = q.Translate("signs.instead.nobody.head"), q.Translate("signs.instead.nobody")
 	default:
-		whom.Title, whom.Text = q.Say("signs.instead.head"), q.Say("signs.instead.ask", "names", q.Words.List(others.Names(true)))
+		referral.Title, referral.Text = q.Translate("signs.instead.head"), q.Translate("signs.instead.ask", "names", q.Translator.JoinList(substitutes.PendingNames(true)))
 	}
-	return whom, others.Can(q.Who.Account)
+	return referral, substitutes.CanSign(q.User.Account)
 }
 
-func (p *Pages) showTakeover(q *page.Request, f *page.Form) error {
-	if whom, ok := p.mayTakeOver(q); !ok {
-		return q.Show("message", page.Page{Title: q.Say("takeover.title"), Tab: "circle", Body: whom})
+func (p *Pages) renderTakeoverPage(q *page.Request, f *page.Form) error {
+	if referral, ok := p.canTakeOver(q); !ok {
+		return q.Render("message", page.Page{Title: q.Translate("takeover.title"), ActiveTab: "circle", Body: referral})
 	}
-	dark, err := p.dark(q, f)
+	offline, err := p.listOfflineHouses(q, f)
 	if err != nil {
 		return err
 	}
-	if len(dark) == 0 {
-		q.Tell("/circle", page.Note{Text: q.Say("takeover.none")})
+	if len(offline) == 0 {
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("takeover.none")})
 		return nil
 	}
-	return q.Show("takeover", page.Page{Title: q.Say("takeover.title"), Tab: "circle", Form: f, Body: takeoverBody{q.ThisBox(), dark, !q.KeepsThis()}})
+	return q.Render("takeover", page.Page{Title: q.Translate("takeover.title"), ActiveTab: "circle", Form: f, Body: takeoverBody{q.LocalBoxNames(), offline, !q.IsKeeperOfThisBox()}})
 }
 
-// takeover goes on without the houses whose names were typed.
-func (p *Pages) takeover(q *page.Request) error {
-	f, err := q.Form()
+// handleTakeover goes on without the houses whose names were typed.
+func (p *Pages) handleTakeover(q *page.Request) error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	again := func(f *page.Form) error { return p.showTakeover(q, f) }
-	if _, ok := p.mayTakeOver(q); !ok {
-		return again(f)
+	rerender := func(f *page.Form) error { return p.renderTakeoverPage(q, f) }
+	if _, ok := p.canTakeOver(q); !ok {
+		return rerender(f)
 	}
-	dark, err := p.dark(q, f)
+	offline, err := p.listOfflineHouses(q, f)
 	if err != nil {
 		return err
 	}
 	var houses []string
-	for _, h := range dark {
+	for _, h := range offline {
 		switch {
-		case h.Value == "":
-		case translit.Same(h.Value, h.House):
+		case h.TypedName == "":
+		case translit.NamesMatch(h.TypedName, h.House):
 			houses = append(houses, h.House)
 		default:
-			f.Wrong(h.Field, "takeover.wrong", "house", h.House)
+			f.AddError(h.FieldName, "takeover.wrong", "house", h.House)
 		}
 	}
-	if len(f.Errors) > 0 || !f.Needs("password") {
-		return again(f)
+	if len(f.Errors) > 0 || !f.Require("password") {
+		return rerender(f)
 	}
 	if len(houses) == 0 {
-		f.Error = q.Say("takeover.which")
-		return again(f)
+		f.Error = q.Translate("takeover.which")
+		return rerender(f)
 	}
-	ctx, end := context.WithTimeout(q.R.Context(), takeOverFor)
-	defer end()
+	ctx, cancel := context.WithTimeout(q.R.Context(), takeoverTimeout)
+	defer cancel()
 	before, err := p.Status.Report(ctx)
 	if err != nil {
 		return err
 	}
-	if err := p.Losses.TakeOver(ctx, houses, q.Who.Name, f.Get("password")); err != nil {
-		return q.Blamed(f, err, again, "password")
+	if err := p.Losses.TakeOver(ctx, houses, q.User.LoginName, f.Get("password")); err != nil {
+		return q.RenderFormError(f, err, rerender, "password")
 	}
-	q.Settle(func(ctx context.Context) bool { // people's files go on a moment after the circle itself
+	q.WaitUntilVisible(func(ctx context.Context) bool { // people's files go on a moment after the circle itself
 		r, err := p.Status.Report(ctx)
-		return err != nil || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.Apart })
+		return err != nil || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.Partitioned })
 	})
-	q.Tell("/circle", page.Note{
-		Text: q.Say("takeover.done", "houses", strings.Join(houses, ", ")), Lines: []string{before.Gap(q.Words), q.Say("takeover.next")},
-		Link: "/circle#left", LinkText: q.Say("takeover.stolen"),
+	q.RedirectFlash("/circle", page.Flash{
+		Text: q.Translate("takeover.done", "houses", strings.Join(houses, ", ")), Details: []string{before.DescribeTakeoverGap(q.Translator), q.Translate("takeover.next")},
+		Link: "/circle#left", LinkText: q.Translate("takeover.stolen"),
 	})
 	return nil
 }

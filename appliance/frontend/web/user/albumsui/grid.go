@@ -16,42 +16,42 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// gridBody is the photos of one album.
-type gridBody struct {
-	photosui.Rows
-	Name, Title, Home, Live string
-	Company                 string
-	Adds, Cares             bool
-	First                   bool // the person has no other album
-	Others                  int  // files that are no photos
-	Most                    int  // that can be chosen at once
-	Errands                 []page.Note
+// albumGridBody is the photos of one album.
+type albumGridBody struct {
+	photosui.GridPage
+	SpaceName, Title, AlbumURL, LiveURL string
+	MembersText                         string
+	CanAdd, CanManage                   bool
+	IsOnlyAlbum                         bool // the person has no other album
+	NonPhotoCount                       int  // files that are no photos
+	MaxSelected                         int  // that can be chosen at once
+	JobMessages                         []page.Flash
 }
 
-func (a *inside) gridBody() (b gridBody, err error) {
-	b = gridBody{
-		Name: a.Name, Title: a.Title, Home: a.home(), Live: "/live" + a.home() + "?" + a.R.URL.RawQuery, Company: a.gallery.Files.Company(a.Request, a.Album),
-		Adds: a.May >= circlestate.Add, Cares: a.May == circlestate.Care, Most: photosui.MaxPicked, Errands: a.errands.notes(a.Request, a.Name),
+func (a *albumRequest) buildGridBody() (b albumGridBody, err error) {
+	b = albumGridBody{
+		SpaceName: a.Name, Title: a.Title, AlbumURL: a.albumPath(), LiveURL: "/live" + a.albumPath() + "?" + a.R.URL.RawQuery, MembersText: a.photoPages.Files.DescribeAlbumSharing(a.Request, a.Album),
+		CanAdd: a.UserRight >= circlestate.PermissionAdd, CanManage: a.UserRight == circlestate.PermissionManage, MaxSelected: photosui.MaxSelectedPhotos, JobMessages: a.copyJobs.statusMessages(a.Request, a.Name),
 	}
-	if b.Rows, err = a.gallery.Rows(a.Request, a.Name); err != nil {
+	if b.GridPage, err = a.photoPages.LoadGridPage(a.Request, a.Name); err != nil {
 		return b, err
 	}
-	a.mark(b.Months)
-	b.Others = a.otherFiles()
-	all, err := a.albums.Of(a.Who.Account)
-	b.First = len(all) == 1
+	a.annotateReactions(b.Months)
+	b.NonPhotoCount = a.nonPhotoCount()
+	all, err := a.albums.ListForUser(a.User.Account)
+	b.IsOnlyAlbum = len(all) == 1
 	return b, err
 }
 
-// otherFiles counts the files that the grid does not show, as far as that is known so quickly.
-func (a *inside) otherFiles() int {
-	ctx, end := context.WithTimeout(a.R.Context(), patience)
-	defer end()
-	n, _ := a.others.Of(ctx, a.fs, countOthers) // the next look has them
+// nonPhotoCount counts the files that the grid does not show, as far as that is known so quickly.
+func (a *albumRequest) nonPhotoCount() int {
+	ctx, cancel := context.WithTimeout(a.R.Context(), cacheWaitTimeout)
+	defer cancel()
+	n, _ := a.nonPhotoCountCache.ListForUser(ctx, a.fs, countNonPhotos) // the next look has them
 	return n
 }
 
-func countOthers(ctx context.Context, fs *space.FS) (n int, _ error) {
+func countNonPhotos(ctx context.Context, fs *space.FS) (n int, _ error) {
 	for dirs := []string{"/"}; len(dirs) > 0; dirs = dirs[1:] {
 		list, err := fs.List(ctx, dirs[0])
 		if err != nil {
@@ -59,10 +59,10 @@ func countOthers(ctx context.Context, fs *space.FS) (n int, _ error) {
 		}
 		for _, info := range list {
 			switch {
-			case filetype.Leftover(info.Name):
-			case info.Dir:
+			case filetype.IsSystemFile(info.Name):
+			case info.IsDir:
 				dirs = append(dirs, info.Path)
-			case !photometa.Is(info.Name):
+			case !photometa.IsPhotoOrVideo(info.Name):
 				n++
 			}
 		}
@@ -70,109 +70,109 @@ func countOthers(ctx context.Context, fs *space.FS) (n int, _ error) {
 	return n, nil
 }
 
-// mark puts a sign on the photos that have hearts or comments.
-func (a *inside) mark(months []photosui.Month) {
-	ctx, end := context.WithTimeout(a.R.Context(), patience)
-	defer end()
-	talk, name := a.gallery.Talk, a.Name
-	tallies, _ := a.tallies.Of(ctx, a.fs, func(ctx context.Context, fs *space.FS) (map[string]album.Tally, error) {
-		return talk.Tallies(ctx, fs.Account(), name)
+// annotateReactions puts a sign on the photos that have hearts or comments.
+func (a *albumRequest) annotateReactions(months []photosui.MonthGroup) {
+	ctx, cancel := context.WithTimeout(a.R.Context(), cacheWaitTimeout)
+	defer cancel()
+	reactions, name := a.photoPages.Reactions, a.Name
+	counts, _ := a.reactionCountCache.ListForUser(ctx, a.fs, func(ctx context.Context, fs *space.FS) (map[string]album.ReactionCounts, error) {
+		return reactions.CountsByPath(ctx, fs.Account(), name)
 	})
 	for _, m := range months {
-		for i := range m.Shots {
-			s := &m.Shots[i]
-			t := tallies[s.Path]
-			if s.Favourite = t.Hearts > 0; s.Favourite {
-				s.Alt += ", " + a.Say("talk.hearts.count", "n", t.Hearts)
+		for i := range m.Tiles {
+			s := &m.Tiles[i]
+			t := counts[s.Path]
+			if s.IsFavourite = t.Hearts > 0; s.IsFavourite {
+				s.Alt += ", " + a.Translate("talk.hearts.count", "n", t.Hearts)
 			}
-			if s.Comments = t.Comments; s.Comments > 0 {
-				s.Alt += ", " + a.Say("talk.count", "n", t.Comments)
+			if s.CommentCount = t.Comments; s.CommentCount > 0 {
+				s.Alt += ", " + a.Translate("talk.count", "n", t.Comments)
 			}
 		}
 	}
 }
 
-func (a *inside) grid() error {
-	b, err := a.gridBody()
+func (a *albumRequest) handleAlbumGrid() error {
+	b, err := a.buildGridBody()
 	if err != nil {
 		return err
 	}
-	return a.Show("album", page.Page{Title: a.Title, Tab: "files", Body: b, Wide: true, Live: true, Style: "gallery.css"})
+	return a.Render("album", page.Page{Title: a.Title, ActiveTab: "files", Body: b, Wide: true, AutoUpdates: true, ExtraStylesheet: "gallery.css"})
 }
 
-func (q *request) liveGrid() error {
+func (q *pageRequest) handleLiveAlbumGrid() error {
 	name := q.R.PathValue("space")
-	if _, err := q.enter(name); errors.Is(err, space.ErrNotFound) && q.LeadsOn("/albums") {
+	if _, err := q.openAlbum(name); errors.Is(err, space.ErrNotFound) && q.RedirectScriptPoll("/albums") {
 		return nil
 	}
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		a, err := q.enter(name)
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		a, err := q.openAlbum(name)
 		if err != nil {
 			return "", nil, err
 		}
 		changed := a.fs.Changed()
-		b, err := a.gridBody()
+		b, err := a.buildGridBody()
 		if err != nil {
 			return "", nil, err
 		}
-		html, err := q.Part("album", "live", b)
+		html, err := q.RenderFragment("album", "live", b)
 		return html, changed, err
 	})
 }
 
-// inbox takes what is uploaded into the album.
-func (a *inside) inbox() *filesui.Inbox {
-	home, list := a.home(), "/files/"+a.Name
-	return &filesui.Inbox{
-		Folder: func(context.Context, *space.FS, string, manifest.Content, time.Time) string { return "/" },
-		Draw:   photosui.Draws(a.Name),
-		Tell: func(q *page.Request, came filesui.Arrivals) error {
-			n, others := came.Note, 0
-			for _, info := range came.Here {
-				if !photometa.Is(info.Name) {
+// uploadTarget takes what is uploaded into the album.
+func (a *albumRequest) uploadTarget() *filesui.UploadTarget {
+	albumURL, list := a.albumPath(), "/files/"+a.Name
+	return &filesui.UploadTarget{
+		ChooseFolder:       func(context.Context, *space.FS, string, manifest.Content, time.Time) string { return "/" },
+		ThumbnailUploadURL: photosui.ThumbnailUploadURLFunc(a.Name),
+		Respond: func(q *page.Request, result filesui.UploadResult) error {
+			n, others := result.Message, 0
+			for _, info := range result.Files {
+				if !photometa.IsPhotoOrVideo(info.Name) {
 					others++
 				}
 			}
 			switch {
 			case n.Text == "":
-				n.Text = q.Say("photos.added.nothing")
+				n.Text = q.Translate("photos.added.nothing")
 			case others > 0:
-				n.Lines, n.Link, n.LinkText = append(n.Lines, q.Say("album.others.files")), list, q.Say("album.as.list")
-			case came.New > 1:
-				n.Text = q.Say("photos.added", "n", came.New)
+				n.Details, n.Link, n.LinkText = append(n.Details, q.Translate("album.others.files")), list, q.Translate("album.as.list")
+			case result.NewCount > 1:
+				n.Text = q.Translate("photos.added", "n", result.NewCount)
 			}
-			q.Tell(home, n)
+			q.RedirectFlash(albumURL, n)
 			return nil
 		},
 	}
 }
 
-// mineBody is the person's own photos, to be ticked.
-type mineBody struct {
-	photosui.Rows
-	Title, Home, Query string
+// photoPickerBody is the person's own photos, to be ticked.
+type photoPickerBody struct {
+	photosui.GridPage
+	Title, AlbumURL, Query string
 }
 
-func (a *inside) minePage() error {
+func (a *albumRequest) handlePhotoPickerPage() error {
 	if a.fs.ReadOnly() {
 		return space.ErrReadOnly
 	}
-	rows, err := a.gallery.Rows(a.Request, a.Who.Name)
+	rows, err := a.photoPages.LoadGridPage(a.Request, a.User.LoginName)
 	if err != nil {
 		return err
 	}
-	body := mineBody{rows, a.Title, a.home(), a.R.URL.Query().Get("q")}
-	return a.Show("album-mine", page.Page{Title: a.Say("album.mine"), Tab: "files", Body: body, Wide: true, Style: "albums.css"})
+	body := photoPickerBody{rows, a.Title, a.albumPath(), a.R.URL.Query().Get("q")}
+	return a.Render("album-mine", page.Page{Title: a.Translate("album.mine"), ActiveTab: "files", Body: body, Wide: true, ExtraStylesheet: "albums.css"})
 }
 
-func (a *inside) addMine() error {
-	c, err := a.chosen()
+func (a *albumRequest) handleAddOwnPhotos() error {
+	c, err := a.parseSelection()
 	switch {
 	case err != nil:
 		return err
-	case len(c.paths) == 0:
-		a.Tell(a.home()+"/mine", page.Note{Bad: true, Text: a.Say("several.none")})
+	case len(c.expandedPaths) == 0:
+		a.RedirectFlash(a.albumPath()+"/mine", page.Flash{IsError: true, Text: a.Translate("several.none")})
 		return nil
 	}
-	return a.putIn(c, false)
+	return a.copySelectionIn(c, false)
 }

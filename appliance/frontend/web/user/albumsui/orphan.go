@@ -10,83 +10,83 @@ import (
 	"redhen/provision/ident"
 )
 
-// Question is what a keeper is asked on Home: albums have nobody left.
-type Question struct{ Head, Text, Path string }
+// OrphanPrompt is what a keeper is asked on Home: albums have nobody left.
+type OrphanPrompt struct{ Heading, Text, Path string }
 
-// Question returns that for a keeper, false when there is none.
-func (p *Pages) Question(q *page.Request) (Question, bool) {
+// PromptForOrphans returns that for a keeper, false when there is none.
+func (p *Pages) PromptForOrphans(q *page.Request) (OrphanPrompt, bool) {
 	list, _ := p.albums.Orphans() // they stay, and are asked about at the next look
 	if len(list) == 0 {
-		return Question{}, false
+		return OrphanPrompt{}, false
 	}
-	return Question{q.Say("orphan.head", "n", len(list)), q.Say("orphan.text"), "/albums/left"}, true
+	return OrphanPrompt{q.Translate("orphan.head", "n", len(list)), q.Translate("orphan.text"), "/albums/left"}, true
 }
 
 // orphanBody asks what becomes of albums that have nobody left.
 type orphanBody struct {
-	Albums []orphan
-	People []person
+	Albums     []orphanedAlbum
+	Candidates []userRow
 }
 
-type orphan struct{ Name, Title, Whose string }
+type orphanedAlbum struct{ SpaceName, Title, FormerOwner string }
 
-func (q *request) orphanPage() error {
+func (q *pageRequest) handleOrphansPage() error {
 	if !q.IsKeeper() {
-		return q.KeepersOnly()
+		return q.RenderKeepersOnly()
 	}
 	list, err := q.albums.Orphans()
 	if err != nil {
 		return err
 	}
-	people, err := q.albums.People()
+	users, err := q.albums.Users()
 	if err != nil {
 		return err
 	}
 	var b orphanBody
 	for _, a := range list {
-		b.Albums = append(b.Albums, orphan{a.Name, a.Title, people.Names[a.Owner]})
+		b.Albums = append(b.Albums, orphanedAlbum{a.Name, a.Title, users.DisplayNames[a.Owner]})
 	}
-	for _, id := range people.Here {
-		b.People = append(b.People, person{ID: id, Name: people.Names[id], Ticked: id == q.Who.Account})
+	for _, id := range users.ActiveIDs {
+		b.Candidates = append(b.Candidates, userRow{ID: id, Name: users.DisplayNames[id], Selected: id == q.User.Account})
 	}
-	return q.Show("album-left", page.Page{Title: q.Say("orphan.title"), Tab: "home", Body: b, Style: "albums.css"})
+	return q.Render("album-left", page.Page{Title: q.Translate("orphan.title"), ActiveTab: "home", Body: b, ExtraStylesheet: "albums.css"})
 }
 
-// answerOrphan gives an album to somebody. One that is to end becomes the keeper's first, so that it can be brought back.
-func (q *request) answerOrphan() error {
+// handleResolveOrphan gives an album to somebody. One that is to end becomes the keeper's first, so that it can be brought back.
+func (q *pageRequest) handleResolveOrphan() error {
 	if !q.IsKeeper() {
-		return q.KeepersOnly()
+		return q.RenderKeepersOnly()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
 	const here = "/albums/left"
 	a, err := q.albums.Orphan(f.Get("album"))
 	if errors.Is(err, space.ErrNotFound) {
-		q.Tell(here, page.Note{Text: q.Say("orphan.answered")})
+		q.RedirectFlash(here, page.Flash{Text: q.Translate("orphan.answered")})
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	if f.Get("what") == "end" {
-		return q.done(q.endOrphan(a), here, here, page.Note{Text: q.Say("album.end.done", "title", a.Title)})
+		return q.redirectWithResult(q.deleteOrphan(a), here, here, page.Flash{Text: q.Translate("album.end.done", "title", a.Title)})
 	}
-	people, err := q.albums.People()
+	users, err := q.albums.Users()
 	to := ident.AccountID(f.Get("heir"))
-	if err == nil && !slices.Contains(people.Here, to) {
+	if err == nil && !slices.Contains(users.ActiveIDs, to) {
 		err = space.ErrNotFound
 	}
 	if err == nil {
-		err = q.albums.Adopt(q.R.Context(), a.Name, to)
+		err = q.albums.AssignOrphan(q.R.Context(), a.Name, to)
 	}
-	return q.done(err, here, here, page.Note{Text: q.Say("orphan.given", "title", a.Title, "name", people.Names[to])})
+	return q.redirectWithResult(err, here, here, page.Flash{Text: q.Translate("orphan.given", "title", a.Title, "name", users.DisplayNames[to])})
 }
 
-func (q *request) endOrphan(a album.Album) error {
-	if err := q.albums.Adopt(q.R.Context(), a.Name, q.Who.Account); err != nil {
+func (q *pageRequest) deleteOrphan(a album.Album) error {
+	if err := q.albums.AssignOrphan(q.R.Context(), a.Name, q.User.Account); err != nil {
 		return err
 	}
-	return q.albums.End(q.R.Context(), q.Who.Account, a.Name)
+	return q.albums.SoftDelete(q.R.Context(), q.User.Account, a.Name)
 }

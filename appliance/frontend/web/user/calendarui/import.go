@@ -12,53 +12,53 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// maxName bounds the name of a collection in a form, in bytes.
-const maxName = 1024
+// maxCollectionNameLen bounds the name of a collection in a form, in bytes.
+const maxCollectionNameLen = 1024
 
-// bring is the form: where there are several calendars or address books, one can be chosen.
-type bring struct{ Calendars, Books []choice }
+// importFormBody is the form: where there are several calendars or address books, one can be chosen.
+type importFormBody struct{ Calendars, AddressBooks []collectionOption }
 
-type choice struct{ Name, Title string }
+type collectionOption struct{ Name, Title string }
 
-// result is what became of a file, in words.
-type result struct {
-	Head          string
-	Lines         []string
-	Trouble       string // why it broke off
-	Failed        int
-	Unread        []unread
-	More          int // that are not named
-	Events, Cards bool
+// importSummary is what became of a file, in words.
+type importSummary struct {
+	Heading                string
+	Lines                  []string
+	ErrorText              string // why it broke off
+	FailedCount            int
+	FailedEntries          []failedEntry
+	UnlistedFailures       int // that are not named
+	HasEvents, HasContacts bool
 }
 
-type unread struct{ Name, Why string }
+type failedEntry struct{ Name, Reason string }
 
-func (q *request) importPage() error { return q.showImport(q.NewForm()) }
+func (q *organizerRequest) handleImportPage() error { return q.renderImportForm(q.NewForm()) }
 
-func (q *request) showImport(f *page.Form) (err error) {
-	var b bring
-	if b.Calendars, err = q.choices(organizer.Calendar); err != nil {
+func (q *organizerRequest) renderImportForm(f *page.Form) (err error) {
+	var b importFormBody
+	if b.Calendars, err = q.collectionOptions(organizer.KindCalendar); err != nil {
 		return err
 	}
-	if b.Books, err = q.choices(organizer.Book); err != nil {
+	if b.AddressBooks, err = q.collectionOptions(organizer.KindAddressBook); err != nil {
 		return err
 	}
-	return q.Show("import", page.Page{Title: q.Say("import.title"), Tab: "files", Style: style, Form: f, Body: b})
+	return q.Render("import", page.Page{Title: q.Translate("import.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, Form: f, Body: b})
 }
 
-func (q *request) choices(kind organizer.Kind) (list []choice, err error) {
-	all, err := q.collections(kind)
+func (q *organizerRequest) collectionOptions(kind organizer.CollectionKind) (list []collectionOption, err error) {
+	all, err := q.listCollections(kind)
 	if len(all) < 2 {
 		return nil, err
 	}
 	for _, c := range all {
-		list = append(list, choice{c.Name, q.called(c.Title)})
+		list = append(list, collectionOption{c.Name, q.displayTitle(c.Title)})
 	}
 	return list, nil
 }
 
-// sent reads the form up to its file, which is its last field; nil when none was chosen.
-func (q *request) sent() (file *multipart.Part, f *page.Form, err error) {
+// readImportForm reads the form up to its file, which is its last field; nil when none was chosen.
+func (q *organizerRequest) readImportForm() (file *multipart.Part, f *page.Form, err error) {
 	f = q.NewForm()
 	parts, err := q.R.MultipartReader()
 	if err != nil {
@@ -70,109 +70,109 @@ func (q *request) sent() (file *multipart.Part, f *page.Form, err error) {
 		case errors.Is(err, io.EOF):
 			return nil, f, nil
 		case err != nil:
-			return nil, f, errors.Join(space.ErrCut, err)
+			return nil, f, errors.Join(space.ErrUploadTruncated, err)
 		case part.FileName() != "":
 			return part, f, nil
 		}
-		value, _ := io.ReadAll(io.LimitReader(part, maxName)) // what is wrong shows at the next part
+		value, _ := io.ReadAll(io.LimitReader(part, maxCollectionNameLen)) // what is wrong shows at the next part
 		f.Values[part.FormName()] = string(value)
 	}
 	return nil, f, nil
 }
 
-func (q *request) bringIn() error {
-	file, f, err := q.sent()
+func (q *organizerRequest) handleImport() error {
+	file, f, err := q.readImportForm()
 	if err != nil {
 		return err
 	}
 	if file == nil {
-		f.Wrong("export", "need.export")
-		return q.showImport(f)
+		f.AddError("export", "need.export")
+		return q.renderImportForm(f)
 	}
-	r, err := q.Organizer.Import(q.R.Context(), q.files, file, organizer.Into{Calendar: f.Values["calendar"], Book: f.Values["book"]})
-	if cause, ok := errors.AsType[organizer.Cause](err); ok && r.Events+r.Cards == 0 {
-		f.Errors["export"] = q.why(cause) + " " + q.instead(cause)
-		return q.showImport(f)
+	r, err := q.Organizer.Import(q.R.Context(), q.userFiles, file, organizer.ImportTarget{Calendar: f.Values["calendar"], AddressBook: f.Values["book"]})
+	if cause, ok := errors.AsType[organizer.RejectReason](err); ok && r.Events+r.Cards == 0 {
+		f.Errors["export"] = q.describeImportError(cause) + " " + q.describeRemedy(cause)
+		return q.renderImportForm(f)
 	}
-	if err != nil && r.Came+r.Changed == 0 {
+	if err != nil && r.Added+r.Updated == 0 {
 		return err
 	}
-	told := q.tell(r)
+	summary := q.summarizeImport(r)
 	if err != nil {
-		told.Trouble = q.Why(err)
+		summary.ErrorText = q.ErrorMessage(err)
 	}
-	q.Redirect("/import/" + q.Shelf.Put(q.Who.Account, told, time.Hour))
+	q.Redirect("/import/" + q.Flashes.Put(q.User.Account, summary, time.Hour))
 	return nil
 }
 
-func (q *request) resultPage() error {
-	r, ok := page.Take[result](q.Shelf, q.Who.Account, q.R.PathValue("id"))
+func (q *organizerRequest) handleImportResultPage() error {
+	r, ok := page.GetFlash[importSummary](q.Flashes, q.User.Account, q.R.PathValue("id"))
 	if !ok {
 		q.Redirect("/import")
 		return nil
 	}
-	return q.Show("imported", page.Page{Title: q.Say("import.title"), Tab: "files", Style: style, Body: r})
+	return q.Render("imported", page.Page{Title: q.Translate("import.title"), ActiveTab: "files", ExtraStylesheet: stylesheet, Body: r})
 }
 
-func (q *request) tell(r organizer.Result) result {
-	told := result{Head: q.head(r), Failed: r.Failed, More: r.Failed - len(r.Unread), Events: r.Events > 0, Cards: r.Cards > 0}
-	if r.Came != r.Events+r.Cards {
+func (q *organizerRequest) summarizeImport(r organizer.ImportResult) importSummary {
+	summary := importSummary{Heading: q.importHeading(r), FailedCount: r.Failed, UnlistedFailures: r.Failed - len(r.Rejected), HasEvents: r.Events > 0, HasContacts: r.Cards > 0}
+	if r.Added != r.Events+r.Cards {
 		for _, c := range []struct {
 			key string
 			n   int
-		}{{"import.came", r.Came}, {"import.already", r.Already}, {"import.changed", r.Changed}} {
+		}{{"import.came", r.Added}, {"import.already", r.Unchanged}, {"import.changed", r.Updated}} {
 			if c.n > 0 {
-				told.Lines = append(told.Lines, q.Say(c.key, "n", c.n))
+				summary.Lines = append(summary.Lines, q.Translate(c.key, "n", c.n))
 			}
 		}
 	}
-	if len(r.Titles) > 1 {
+	if len(r.CollectionTitles) > 1 {
 		var titles []string
-		for _, t := range r.Titles {
-			titles = append(titles, q.Say("import.named", "name", q.called(t)))
+		for _, t := range r.CollectionTitles {
+			titles = append(titles, q.Translate("import.named", "name", q.displayTitle(t)))
 		}
-		told.Lines = append(told.Lines, q.Say("import.into", "names", q.Words.List(titles)))
+		summary.Lines = append(summary.Lines, q.Translate("import.into", "names", q.Translator.JoinList(titles)))
 	}
 	switch {
-	case r.Kept == 1 && len(q.Circle.Roster().Houses()) == 1:
-		told.Lines = append(told.Lines, q.Say("kept.here"))
-	case r.Kept > 0:
-		told.Lines = append(told.Lines, q.Say("kept", "n", r.Kept))
+	case r.Copies == 1 && len(q.Circle.Roster().Houses()) == 1:
+		summary.Lines = append(summary.Lines, q.Translate("kept.here"))
+	case r.Copies > 0:
+		summary.Lines = append(summary.Lines, q.Translate("kept", "n", r.Copies))
 	}
-	for _, u := range r.Unread {
-		told.Unread = append(told.Unread, unread{cmp.Or(u.Name, q.Say("agenda.untitled")), q.why(u.Cause)})
+	for _, u := range r.Rejected {
+		summary.FailedEntries = append(summary.FailedEntries, failedEntry{cmp.Or(u.Name, q.Translate("agenda.untitled")), q.describeImportError(u.Reason)})
 	}
-	return told
+	return summary
 }
 
-func (q *request) head(r organizer.Result) string {
+func (q *organizerRequest) importHeading(r organizer.ImportResult) string {
 	switch {
 	case r.Events > 0 && r.Cards > 0:
-		return q.Say("import.both", "events", q.Words.Count(r.Events, "event"), "cards", q.Words.Count(r.Cards, "contact"))
+		return q.Translate("import.both", "events", q.Translator.FormatCount(r.Events, "event"), "cards", q.Translator.FormatCount(r.Cards, "contact"))
 	case r.Events > 0:
-		return q.Say("import.events", "n", r.Events)
+		return q.Translate("import.events", "n", r.Events)
 	case r.Cards > 0:
-		return q.Say("import.cards", "n", r.Cards)
+		return q.Translate("import.cards", "n", r.Cards)
 	}
-	return q.Say("import.nothing")
+	return q.Translate("import.nothing")
 }
 
-// instead is the one thing to do about a file that is refused.
-func (q *request) instead(c organizer.Cause) string {
-	if c == organizer.TooLarge {
-		return q.Say("import.smaller", "most", q.Words.Bytes(organizer.MaxImport))
+// describeRemedy is the one thing to do about a file that is refused.
+func (q *organizerRequest) describeRemedy(c organizer.RejectReason) string {
+	if c == organizer.ReasonTooLarge {
+		return q.Translate("import.smaller", "most", q.Translator.FormatBytes(organizer.MaxImportBytes))
 	}
-	return q.Say("import.instead")
+	return q.Translate("import.instead")
 }
 
-// why says what is wrong with a file, or with one entry.
-func (q *request) why(c organizer.Cause) string {
-	return q.Say(cmp.Or(map[organizer.Cause]string{
-		organizer.Empty:    "import.why.empty",
-		organizer.Table:    "import.why.table",
-		organizer.Damaged:  "import.why.damaged",
-		organizer.TooLarge: "import.why.large",
-		organizer.CutShort: "import.why.cut",
-		organizer.BadDate:  "import.why.date",
+// describeImportError says what is wrong with a file, or with one entry.
+func (q *organizerRequest) describeImportError(c organizer.RejectReason) string {
+	return q.Translate(cmp.Or(map[organizer.RejectReason]string{
+		organizer.ReasonEmpty:       "import.why.empty",
+		organizer.ReasonSpreadsheet: "import.why.table",
+		organizer.ReasonCorruptZip:  "import.why.damaged",
+		organizer.ReasonTooLarge:    "import.why.large",
+		organizer.ReasonTruncated:   "import.why.cut",
+		organizer.ReasonBadDate:     "import.why.date",
 	}[c], "import.why.other"))
 }

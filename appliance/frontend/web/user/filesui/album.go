@@ -12,127 +12,129 @@ import (
 // AlbumLink leads to the first page of an album or a shared folder.
 type AlbumLink struct{ Title, URL string }
 
-// LinkTo returns that of an album.
-func LinkTo(a album.Album) AlbumLink {
-	if a.Listed {
+// NewAlbumLink returns that of an album.
+func NewAlbumLink(a album.Album) AlbumLink {
+	if a.IsSharedFolder {
 		return AlbumLink{a.Title, "/files/" + a.Name}
 	}
 	return AlbumLink{a.Title, "/albums/" + a.Name}
 }
 
-// Album returns the album that a space of whoever asks is, nil for their own files.
-func (p *Pages) Album(q *page.Request, name string) (*album.Album, error) {
-	if p.cfg.Albums == nil || name == q.Who.Name {
+// FindAlbum returns the album that a space of whoever asks is, nil for their own files.
+func (p *Pages) FindAlbum(q *page.Request, name string) (*album.Album, error) {
+	if p.cfg.Albums == nil || name == q.User.LoginName {
 		return nil, nil
 	}
-	a, err := p.cfg.Albums.Named(q.Who.Account, name)
+	a, err := p.cfg.Albums.FindByName(q.User.Account, name)
 	return &a, err
 }
 
-// AlbumsCalled returns the albums of whoever asks that a search finds by their titles.
-func (p *Pages) AlbumsCalled(q *page.Request, query string) (list []AlbumLink, _ error) {
+// SearchAlbums returns the albums of whoever asks that a search finds by their titles.
+func (p *Pages) SearchAlbums(q *page.Request, query string) (list []AlbumLink, _ error) {
 	if p.cfg.Albums == nil || query == "" {
 		return nil, nil
 	}
-	found, err := p.cfg.Albums.Search(q.Who.Account, query)
+	found, err := p.cfg.Albums.Search(q.User.Account, query)
 	for _, a := range found {
-		list = append(list, LinkTo(a))
+		list = append(list, NewAlbumLink(a))
 	}
 	return list, err
 }
 
-// Company says who else is in an album, and whether links lead into it.
-func (p *Pages) Company(q *page.Request, a album.Album) string {
-	links, _ := p.cfg.Albums.OpenLinks(a, q.Now()) // the album came from the same records
+// DescribeAlbumSharing says who else is in an album, and whether links lead into it.
+func (p *Pages) DescribeAlbumSharing(q *page.Request, a album.Album) string {
+	links, _ := p.cfg.Albums.CountActiveLinks(a, q.Now()) // the album came from the same records
 	switch {
 	case links == 0:
-		return p.others(q, a)
-	case len(a.People) == 1:
-		return q.Say("album.links", "n", links)
+		return p.describeOtherMembers(q, a)
+	case len(a.Members) == 1:
+		return q.Translate("album.links", "n", links)
 	}
-	return p.others(q, a) + " · " + q.Say("album.links", "n", links)
+	return p.describeOtherMembers(q, a) + " · " + q.Translate("album.links", "n", links)
 }
 
-// others names the people of an album but whoever asks.
-func (p *Pages) others(q *page.Request, a album.Album) string {
-	people, _ := p.cfg.Albums.People() // it was read a moment ago
+// describeOtherMembers names the people of an album but whoever asks.
+func (p *Pages) describeOtherMembers(q *page.Request, a album.Album) string {
+	users, _ := p.cfg.Albums.Users() // it was read a moment ago
 	var names []string
-	for _, m := range a.People {
-		if m.Account != q.Who.Account {
-			names = append(names, people.Names[m.Account])
+	for _, m := range a.Members {
+		if m.Account != q.User.Account {
+			names = append(names, users.DisplayNames[m.Account])
 		}
 	}
 	if len(names) == 0 {
-		return q.Say("album.private")
+		return q.Translate("album.private")
 	}
 	if more := len(names) - 3; more > 1 {
-		names = append(names[:3], q.Say("album.others", "n", more))
+		names = append(names[:3], q.Translate("album.others", "n", more))
 	}
-	return q.Say("album.with", "names", q.Words.List(names))
+	return q.Translate("album.with", "names", q.Translator.JoinList(names))
 }
 
-// OldBoxes names the boxes that keep the circle at level 1, each with whom to ask.
-func (p *Pages) OldBoxes(q *page.Request) (names []string, _ error) {
-	boxes, err := p.cfg.Trash.Behind()
+// DescribeOutdatedBoxes names the boxes that keep the circle at level 1, each with whom to ask.
+func (p *Pages) DescribeOutdatedBoxes(q *page.Request) (names []string, _ error) {
+	boxes, err := p.cfg.Trash.OutdatedBoxes()
 	if len(boxes) == 0 {
 		return nil, err
 	}
-	people := (&request{p, q}).people()
+	users := (&pageRequest{p, q}).userNames()
 	for _, b := range boxes {
-		names = append(names, q.Say("removed.old.box", "place", q.Words.Place(b.Name, b.House), "keeper", people[b.Keeper]))
+		names = append(names, q.Translate("removed.old.box", "place", q.Translator.FormatPlace(b.Name, b.House), "keeper", users[b.Keeper]))
 	}
 	return names, nil
 }
 
-// shared is what the list of an album has beside that of one's own files.
-type shared struct{ Company, People, Photos, Live string }
+// albumListingInfo is what the list of an album has beside that of one's own files.
+type albumListingInfo struct{ MembersText, MembersURL, PhotoGridURL, LiveURL string }
 
-func (p place) shared() *shared {
+func (p pathRequest) albumInfo() *albumListingInfo {
 	if p.album == nil {
 		return nil
 	}
-	home := "/albums/" + p.space
-	return &shared{p.Company(p.Request, *p.album), home + "/people", home, p.urlOf("/live/files", p.path) + "?" + p.R.URL.RawQuery}
+	albumURL := "/albums/" + p.spaceName
+	return &albumListingInfo{p.DescribeAlbumSharing(p.Request, *p.album), albumURL + "/people", albumURL, p.urlFor("/live/files", p.path) + "?" + p.R.URL.RawQuery}
 }
 
-// top is what the top folder is called.
-func (p place) top() string {
+// rootTitle is what the top folder is called.
+func (p pathRequest) rootTitle() string {
 	if p.album != nil {
 		return p.album.Title
 	}
 	if p.site != nil {
 		return p.site.Title
 	}
-	return p.Say("files.title")
+	return p.Translate("files.title")
 }
 
-// topFolder is the name of the top folder on somebody's computer.
-func (p place) topFolder() string {
+// rootFolderName is the name of the top folder on somebody's computer.
+func (p pathRequest) rootFolderName() string {
 	if p.album != nil {
-		return p.album.Folder
+		return p.album.FolderName
 	}
-	return p.space
+	return p.spaceName
 }
 
-// cares reports whether the person may remove things for good.
-func (p place) cares() bool { return p.album == nil || p.album.May == circlestate.Care }
+// canManage reports whether the person may remove things for good.
+func (p pathRequest) canManage() bool {
+	return p.album == nil || p.album.UserRight == circlestate.PermissionManage
+}
 
-// liveList keeps the list of a shared folder up to date.
-func (q *request) liveList() error {
-	if _, err := q.place(); errors.Is(err, space.ErrNotFound) && q.LeadsOn("/albums") {
+// handleLiveListing keeps the list of a shared folder up to date.
+func (q *pageRequest) handleLiveListing() error {
+	if _, err := q.resolvePath(); errors.Is(err, space.ErrNotFound) && q.RedirectScriptPoll("/albums") {
 		return nil
 	}
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		p, err := q.place()
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		p, err := q.resolvePath()
 		if err != nil {
 			return "", nil, err
 		}
 		changed := p.fs.Changed()
-		body, err := p.folder()
+		body, err := p.buildListingBody()
 		if err != nil {
 			return "", nil, err
 		}
-		html, err := q.Part("files", "list", body)
+		html, err := q.RenderFragment("files", "list", body)
 		return html, changed, err
 	})
 }

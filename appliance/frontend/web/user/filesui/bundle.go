@@ -25,81 +25,81 @@ import (
 // The body is one line with a list of members in JSON, and then their bytes, one file after the other. The answer is
 // {"files"}: what became of each, and of all that have arrived under the key before; so an empty list asks what is
 // left to send. The key is the bundle's id for do=uploaded, and KEY.N that of a file.
-type member struct {
-	N        int    `json:"n"`
-	Path     string `json:"path"` // below the folder; those on the way are made
-	Size     int64  `json:"size"`
-	Modified int64  `json:"modified"` // milliseconds; 0: not known
-	Folder   bool   `json:"folder"`   // it is one, with nothing in it
+type bundleEntry struct {
+	Index          int    `json:"n"`
+	Path           string `json:"path"` // below the folder; those on the way are made
+	Size           int64  `json:"size"`
+	ModifiedMillis int64  `json:"modified"` // milliseconds; 0: not known
+	IsFolder       bool   `json:"folder"`   // it is one, with nothing in it
 }
 
-// memberAnswer is what became of a member; with Why it is not stored.
-type memberAnswer struct {
-	N    int    `json:"n"`
-	Name string `json:"name,omitempty"` // that it has got
-	Kept int    `json:"kept,omitempty"`
-	Same bool   `json:"same,omitempty"` // it was here already
-	Why  string `json:"why,omitempty"`
-	Draw string `json:"draw,omitempty"` // see Inbox
+// bundleEntryResult is what became of a member; with Why it is not stored.
+type bundleEntryResult struct {
+	Index              int    `json:"n"`
+	Name               string `json:"name,omitempty"` // that it has got
+	Copies             int    `json:"kept,omitempty"`
+	Duplicate          bool   `json:"same,omitempty"` // it was here already
+	ErrorText          string `json:"why,omitempty"`
+	ThumbnailUploadURL string `json:"draw,omitempty"` // see Inbox
 }
 
 const (
-	maxList   = 256 << 10 // bytes of the line of members
-	maxUnread = 4 << 20   // bytes that are read of a request that is refused
+	maxBundleHeaderSize = 256 << 10 // bytes of the line of members
+	maxDrainBytes       = 4 << 20   // bytes that are read of a request that is refused
 )
 
-// refuseBundle hears the request out first: to a browser that still sends, an answer is a broken line.
-func (q *request) refuseBundle(err error) error {
-	_, _ = io.CopyN(io.Discard, &timeoutBody{q.R.Body, http.NewResponseController(q.W)}, maxUnread)
-	if errors.Is(err, upload.ErrNoBundle) {
-		return q.answerPiece(http.StatusBadRequest, pieceAnswer{Why: q.Say("upload.unknown")})
+// drainAndReject hears the request out first: to a browser that still sends, an answer is a broken line.
+func (q *pageRequest) drainAndReject(err error) error {
+	_, _ = io.CopyN(io.Discard, &idleTimeoutReader{q.R.Body, http.NewResponseController(q.W)}, maxDrainBytes)
+	if errors.Is(err, upload.ErrInvalidBundle) {
+		return q.writeUploadResponse(http.StatusBadRequest, uploadResponse{ErrorText: q.Translate("upload.unknown")})
 	}
-	return q.refusePiece(err)
+	return q.writeUploadError(err)
 }
 
-func (p place) takeBundle(key string) error {
-	body := bufio.NewReader(&timeoutBody{p.R.Body, http.NewResponseController(p.W)})
-	list, err := readMembers(body)
+func (p pathRequest) receiveBundle(key string) error {
+	body := bufio.NewReader(&idleTimeoutReader{p.R.Body, http.NewResponseController(p.W)})
+	list, err := readBundleEntries(body)
 	if err != nil {
-		return p.refuseBundle(err)
+		return p.drainAndReject(err)
 	}
-	folders := p.fs.Folders()
-	members := make([]upload.Member, len(list))
+	folders := p.fs.NewFolderCreator()
+	members := make([]upload.BundleFile, len(list))
 	for i, m := range list {
-		members[i] = p.member(m, folders)
+		members[i] = p.resolveBundleEntry(m, folders)
 	}
-	outcomes, err := p.uploads.Bundle(p.R.Context(), p.Who.Account, strings.Clone(key), members, body)
-	if errors.Is(err, space.ErrCut) {
-		return p.refusePiece(err)
+	outcomes, err := p.uploads.StoreBundle(p.R.Context(), p.User.Account, strings.Clone(key), members, body)
+	if errors.Is(err, space.ErrUploadTruncated) {
+		return p.writeUploadError(err)
 	}
 	if err != nil {
-		return p.refuseBundle(err)
+		return p.drainAndReject(err)
 	}
-	a := pieceAnswer{ID: key, Done: true}
+	a := uploadResponse{ID: key, Done: true}
 	for _, n := range slices.Sorted(maps.Keys(outcomes)) {
-		a.Files = append(a.Files, p.memberAnswer(key, n, outcomes[n]))
+		a.Files = append(a.Files, p.newBundleEntryResult(key, n, outcomes[n]))
 	}
-	return p.answerPiece(http.StatusOK, a)
+	return p.writeUploadResponse(http.StatusOK, a)
 }
 
-// readMembers reads the first line of a bundle.
-func readMembers(body *bufio.Reader) ([]member, error) {
+// readBundleEntries reads the first line of a bundle.
+func readBundleEntries(body *bufio.Reader) ([]bundleEntry, error) {
 	var line []byte
 	for err := bufio.ErrBufferFull; err != nil; {
 		var part []byte
 		part, err = body.ReadSlice('\n')
-		if line = append(line, part...); len(line) > maxList {
-			return nil, upload.ErrNoBundle
+		if line = append(line, part...); len(line) > maxBundleHeaderSize {
+			return nil, upload.ErrInvalidBundle
 		}
 		if err != nil && err != bufio.ErrBufferFull {
-			return nil, errors.Join(space.ErrCut, err)
+			return nil, errors.Join(space.ErrUploadTruncated, err)
 		}
 	}
-	var list [upload.MaxBundle + 1]*member // no more are decoded
-	if err := json.Unmarshal(line, &list); err != nil || list[upload.MaxBundle] != nil {
-		return nil, upload.ErrNoBundle
+	var list [upload.MaxBundleFiles + 1]*bundleEntry // no more are decoded
+	if err := json.Unmarshal(line, &list); err != nil || list[upload.MaxBundleFiles] != nil {
+		return nil, upload.ErrInvalidBundle
 	}
-	var members []member
+	var members []bundleEntry
 	for _, m := range list {
 		if m != nil {
 			members = append(members, *m)
@@ -108,72 +108,72 @@ func readMembers(body *bufio.Reader) ([]member, error) {
 	return members, nil
 }
 
-// member says where one goes.
-func (p place) member(m member, folders *space.Folders) upload.Member {
-	below := space.Fit("/" + m.Path)
-	dir, name := space.Split(below)
-	a := coming{FS: p.fs, inbox: p.inbox, folders: folders, below: dir != "/"}
-	if m.Modified != 0 {
-		a.modified = time.UnixMilli(m.Modified)
+// resolveBundleEntry says where one goes.
+func (p pathRequest) resolveBundleEntry(m bundleEntry, folders *space.FolderCreator) upload.BundleFile {
+	relPath := space.SanitizePath("/" + m.Path)
+	dir, name := space.Split(relPath)
+	a := uploadFileStore{FS: p.fs, uploadTarget: p.uploadTarget, folders: folders, createParents: dir != "/"}
+	if m.ModifiedMillis != 0 {
+		a.modified = time.UnixMilli(m.ModifiedMillis)
 	}
 	var err error
-	a.path, err = space.Clean(p.path + below)
-	store := bundled{a, m.Folder, errors.Join(err, space.CheckName(name))}
-	if p.inbox == nil { // else the name alone says where it may meet others
+	a.path, err = space.Clean(p.path + relPath)
+	store := bundleEntryStore{a, m.IsFolder, errors.Join(err, space.CheckName(name))}
+	if p.uploadTarget == nil { // else the name alone says where it may meet others
 		name = a.path
 	}
-	return upload.Member{N: m.N, Size: m.Size, Name: name, Store: store}
+	return upload.BundleFile{Index: m.Index, Size: m.Size, Name: name, Store: store}
 }
 
-// bundled is a member on its way to its place.
-type bundled struct {
-	coming
-	folder  bool
-	refused error // its path
+// bundleEntryStore is a member on its way to its place.
+type bundleEntryStore struct {
+	uploadFileStore
+	isFolder bool
+	pathErr  error // its path
 }
 
-// Keep implements upload.Store.
-func (b bundled) Keep(ctx context.Context, r io.Reader) (c manifest.Content, err error) {
-	if b.refused != nil || b.folder {
-		return c, b.refused
+// Stage implements upload.Store.
+func (b bundleEntryStore) Stage(ctx context.Context, r io.Reader) (c manifest.Content, err error) {
+	if b.pathErr != nil || b.isFolder {
+		return c, b.pathErr
 	}
-	if err := b.Fits(ctx, space.Expected(r)); err != nil {
+	if err := b.CheckFreeSpace(ctx, space.SizeHint(r)); err != nil {
 		return c, err
 	}
-	return b.coming.Keep(ctx, r)
+	return b.uploadFileStore.Stage(ctx, r)
 }
 
-// Name implements upload.Store.
-func (b bundled) Name(ctx context.Context, c manifest.Content) (a space.Answer, err error) {
-	if !b.folder {
-		return b.coming.Name(ctx, c)
+// CreateFile implements upload.Store.
+func (b bundleEntryStore) CreateFile(ctx context.Context, c manifest.Content) (a space.WriteResult, err error) {
+	if !b.isFolder {
+		return b.uploadFileStore.CreateFile(ctx, c)
 	}
-	if a.Info.Dir = true; b.inbox == nil {
-		a.Info.Path, err = b.folders.Arrive(ctx, b.path)
+	if a.Info.IsDir = true; b.uploadTarget == nil {
+		a.Info.Path, err = b.folders.EnsureFolder(ctx, b.path)
 	}
 	return a, err
 }
 
-func (p place) memberAnswer(key string, n int, o upload.Outcome) memberAnswer {
+func (p pathRequest) newBundleEntryResult(key string, n int, o upload.FileResult) bundleEntryResult {
 	if o.Err != nil {
-		return memberAnswer{N: n, Why: p.explain(o.Err).String()}
+		return bundleEntryResult{Index: n, ErrorText: p.explainUploadError(o.Err).String()}
 	}
-	a := memberAnswer{N: n, Name: o.Answer.Info.Name, Kept: o.Answer.Kept, Same: o.Answer.Same}
-	if p.inbox != nil && !o.Answer.Info.Dir {
-		a.Draw = p.inbox.Draw(a.Name, key+"."+strconv.Itoa(n))
+	a := bundleEntryResult{Index: n, Name: o.Result.Info.Name, Copies: o.Result.Copies, Duplicate: o.Result.AlreadyExisted}
+	if p.uploadTarget != nil && !o.Result.Info.IsDir {
+		a.ThumbnailUploadURL = p.uploadTarget.ThumbnailUploadURL(a.Name, key+"."+strconv.Itoa(n))
 	}
 	return a
 }
 
-// arrivals returns the files that have arrived under an id: that of an upload in pieces, of a bundle, or of a member.
-func (q *request) arrivals(id string) (files []space.Answer) {
-	if st, err := q.uploads.Look(q.Who.Account, id); err == nil && st.Done {
-		return []space.Answer{st.Answer}
+// completedUploads returns the files that have arrived under an id: that of an upload in pieces, of a bundle, or of a member.
+func (q *pageRequest) completedUploads(id string) (files []space.WriteResult) {
+	if st, err := q.uploads.Progress(q.User.Account, id); err == nil && st.Done {
+		return []space.WriteResult{st.Result}
 	}
-	key, only, one := strings.Cut(id, ".")
-	arrived := q.uploads.Arrived(q.R.Context(), q.Who.Account, key)
+	key, index, hasIndex := strings.Cut(id, ".")
+	arrived := q.uploads.BundleResults(q.R.Context(), q.User.Account, key)
 	for _, n := range slices.Sorted(maps.Keys(arrived)) {
-		if a := arrived[n].Answer; !a.Info.Dir && (!one || only == strconv.Itoa(n)) {
+		if a := arrived[n].Result; !a.Info.IsDir && (!hasIndex || index == strconv.Itoa(n)) {
 			files = append(files, a)
 		}
 	}

@@ -17,44 +17,44 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// bundleOf is the body of files, given as pairs of path and content; a path that ends in a slash is a folder.
-func bundleOf(pairs ...string) string {
-	list, bytes := []member{}, ""
+// buildBundleBody is the body of files, given as pairs of path and content; a path that ends in a slash is a folder.
+func buildBundleBody(pairs ...string) string {
+	list, bytes := []bundleEntry{}, ""
 	for i := 0; i < len(pairs); i += 2 {
 		path, folder := strings.CutSuffix(pairs[i], "/")
-		list, bytes = append(list, member{i / 2, path, int64(len(pairs[i+1])), 1790000000000, folder}), bytes+pairs[i+1]
+		list, bytes = append(list, bundleEntry{i / 2, path, int64(len(pairs[i+1])), 1790000000000, folder}), bytes+pairs[i+1]
 	}
 	line, _ := json.Marshal(list) // it never fails
 	return string(line) + "\n" + bytes
 }
 
-func TestEachFileOfABundleHasItsOutcome(t *testing.T) {
-	w, b := ada(t)
+func TestBundle_ReportsResultPerFile(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
 	b.upload("/files/ada?do=upload", "files", "taken.txt", "old", "same.txt", "same")
 	large := strings.Repeat("hen ", 10_000)
-	body := bundleOf("new.txt", "new", "taken.txt", "other", "same.txt", "same", "a/b/deep.txt", large, "A/b/next.txt", "",
+	body := buildBundleBody("new.txt", "new", "taken.txt", "other", "same.txt", "same", "a/b/deep.txt", large, "A/b/next.txt", "",
 		"a/empty/", "", "../out.txt", "x", "\x01", "x", strings.Repeat("d/", 70)+"x", "x")
 	for range 2 { // the first answer was lost
-		a, code := b.piece("POST", "/upload/ada/?bundle=k", body)
+		a, code := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", body)
 		if code != http.StatusOK || len(a.Files) != 9 {
 			t.Fatalf("%d %+v", code, a)
 		}
-		for i, want := range []memberAnswer{{Name: "new.txt", Kept: 2}, {N: 1, Name: "taken (2).txt", Kept: 2}, {N: 2, Name: "same.txt", Same: true}} {
+		for i, want := range []bundleEntryResult{{Name: "new.txt", Copies: 2}, {Index: 1, Name: "taken (2).txt", Copies: 2}, {Index: 2, Name: "same.txt", Duplicate: true}} {
 			if a.Files[i] != want {
 				t.Errorf("%+v, want %+v", a.Files[i], want)
 			}
 		}
 		for i, f := range a.Files {
-			if refused := f.Why != ""; refused != (i >= 6) {
+			if refused := f.ErrorText != ""; refused != (i >= 6) {
 				t.Errorf("%+v", f)
 			}
 		}
 	}
 	page, _ := b.post("/files/ada?do=uploaded", "id", "k")
-	has(t, page, "4 files are here.", "Kept in 2 houses.", "One other was here already", "the new one is called “taken (2).txt”")
+	wantText(t, page, "4 files are here.", "Kept in 2 houses.", "One other was here already", "the new one is called “taken (2).txt”")
 	page, _ = b.post("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
-	has(t, page, "104 files are here.", "One other was here already", "You stopped it")
-	fs, _ := w.Space(t.Context(), idOf("ada"), "ada")
+	wantText(t, page, "104 files are here.", "One other was here already", "You stopped it")
+	fs, _ := w.Space(t.Context(), testAccountID("ada"), "ada")
 	top, _ := fs.List(t.Context(), "/")
 	if len(top) != 5 {
 		t.Fatalf("%+v; want four files and one folder", top)
@@ -66,62 +66,62 @@ func TestEachFileOfABundleHasItsOutcome(t *testing.T) {
 	if info, err := fs.Stat(t.Context(), dir+"/b/next.txt"); err != nil || !info.ModTime.Equal(time.UnixMilli(1790000000000)) {
 		t.Errorf("%+v, %v", info, err)
 	}
-	if got := b.body(b.do(httptest.NewRequest("GET", "/get/ada"+dir+"/b/deep.txt", nil))); got != large {
+	if got := b.readBody(b.do(httptest.NewRequest("GET", "/get/ada"+dir+"/b/deep.txt", nil))); got != large {
 		t.Errorf("%d bytes are not those that were sent", len(got))
 	}
 }
 
 // An inbox says itself where files go, and finds each again by the id for which it wants a picture.
-func TestABundleForAnInbox(t *testing.T) {
-	w, b := ada(t)
-	in := &Inbox{
-		Folder: func(context.Context, *space.FS, string, manifest.Content, time.Time) string { return "/Photos/2026" },
-		Draw:   func(_, id string) string { return id },
+func TestBundle_UsesUploadTarget(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	target := &UploadTarget{
+		ChooseFolder:       func(context.Context, *space.FS, string, manifest.Content, time.Time) string { return "/Photos/2026" },
+		ThumbnailUploadURL: func(_, id string) string { return id },
 	}
-	var drawn space.Info
-	b.server.HandleFunc("POST /add/{path...}", func(answer http.ResponseWriter, r *http.Request) {
-		q := w.site.Request(answer, r)
-		q.Who = account.Session{Account: idOf("ada"), Name: "ada"}
-		q.Run(func(q *page.Request) error { return w.pages.Begin(q, in) })
-		drawn, _ = w.pages.Arrived(q, "k.1")
+	var uploadedFile space.Info
+	b.server.HandleFunc("POST /add/{path...}", func(rw http.ResponseWriter, r *http.Request) {
+		q := w.site.NewRequest(rw, r)
+		q.User = account.Session{Account: testAccountID("ada"), LoginName: "ada"}
+		q.Serve(func(q *page.Request) error { return w.pages.BeginUpload(q, target) })
+		uploadedFile, _ = w.pages.UploadedFile(q, "k.1")
 	})
-	a, code := b.piece("POST", "/add/?bundle=k", bundleOf("one/image.jpg", "1", "two/image.jpg", "2", "empty/", ""))
-	if code != http.StatusOK || len(a.Files) != 3 || a.Files[1].Draw != "k.1" || a.Files[2].Draw != "" || drawn.Path != "/Photos/2026/image (2).jpg" {
-		t.Errorf("%d %+v; the second is at %q", code, a, drawn.Path)
+	a, code := b.sendUploadRequest("POST", "/add/?bundle=k", buildBundleBody("one/image.jpg", "1", "two/image.jpg", "2", "empty/", ""))
+	if code != http.StatusOK || len(a.Files) != 3 || a.Files[1].ThumbnailUploadURL != "k.1" || a.Files[2].ThumbnailUploadURL != "" || uploadedFile.Path != "/Photos/2026/image (2).jpg" {
+		t.Errorf("%d %+v; the second is at %q", code, a, uploadedFile.Path)
 	}
 }
 
-func TestBundlesAreRefused(t *testing.T) {
-	w, b := ada(t)
-	for body, again := range map[string]bool{
-		"nonsense\n": false, `[{"size":-1}]` + "\n": false, `[{"size":1000000000000}]` + "\n": false, strings.Repeat(" ", maxList+1): false,
-		"[" + strings.Repeat("{},", upload.MaxBundle) + "{}]\n": false,
+func TestBundle_RejectsInvalidRequests(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	for body, wantRetry := range map[string]bool{
+		"nonsense\n": false, `[{"size":-1}]` + "\n": false, `[{"size":1000000000000}]` + "\n": false, strings.Repeat(" ", maxBundleHeaderSize+1): false,
+		"[" + strings.Repeat("{},", upload.MaxBundleFiles) + "{}]\n": false,
 		`[{"path":"cut`: true, `[{"path":"cut","size":5}]` + "\nhen": true,
 	} {
-		if a, code := b.piece("POST", "/upload/ada/?bundle=k", body); code != http.StatusBadRequest || a.Why == "" || a.Again != again {
+		if a, code := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", body); code != http.StatusBadRequest || a.ErrorText == "" || a.Retry != wantRetry {
 			t.Errorf("%.40q: %d %+v", body, code, a)
 		}
 	}
-	if a, code := w.loggedIn("ben").piece("POST", "/upload/ada/?bundle=k", bundleOf("x", "x")); code != http.StatusNotFound {
+	if a, code := w.newBrowser("ben").sendUploadRequest("POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); code != http.StatusNotFound {
 		t.Errorf("into another's space: %d %+v", code, a)
 	}
-	w.store("ada").Fail(space.ErrFull)
-	if a, _ := b.piece("POST", "/upload/ada/?bundle=k", bundleOf("x", "x")); len(a.Files) != 1 || !strings.Contains(a.Files[0].Why, "room") {
+	w.storeFor("ada").InjectError(space.ErrFull)
+	if a, _ := b.sendUploadRequest("POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); len(a.Files) != 1 || !strings.Contains(a.Files[0].ErrorText, "room") {
 		t.Errorf("without room: %+v", a)
 	}
 	page, _ := b.get("/files/ada")
-	has(t, page, "Nothing is here yet")
+	wantText(t, page, "Nothing is here yet")
 }
 
 func FuzzReadMembers(f *testing.F) {
-	f.Add(bundleOf("a/b.txt", "hen", "c/", ""))
+	f.Add(buildBundleBody("a/b.txt", "hen", "c/", ""))
 	f.Add("[null,{}]\n")
 	f.Add("null\n")
 	f.Fuzz(func(t *testing.T, body string) {
 		r := bufio.NewReaderSize(strings.NewReader(body), 16)
-		list, err := readMembers(r)
+		list, err := readBundleEntries(r)
 		rest, _ := r.ReadString(0)
-		if _, want, _ := strings.Cut(body, "\n"); err == nil && (len(list) > upload.MaxBundle || !strings.HasPrefix(want, rest)) {
+		if _, want, _ := strings.Cut(body, "\n"); err == nil && (len(list) > upload.MaxBundleFiles || !strings.HasPrefix(want, rest)) {
 			t.Errorf("%d members, and then %q", len(list), rest)
 		}
 	})

@@ -11,15 +11,15 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// attachment is the header that has a file saved under a name.
-func attachment(name string) string { return disposition("attachment", name) }
+// attachmentDisposition is the header that has a file saved under a name.
+func attachmentDisposition(name string) string { return contentDisposition("attachment", name) }
 
-func disposition(how, name string) string {
-	return how + "; filename*=UTF-8''" + strings.ReplaceAll(url.PathEscape(collation.Shown(name)), "'", "%27")
+func contentDisposition(dispositionType, name string) string {
+	return dispositionType + "; filename*=UTF-8''" + strings.ReplaceAll(url.PathEscape(collation.DisplayName(name)), "'", "%27")
 }
 
-// open opens the version that the address asks for, else the newest.
-func (p place) open() (*space.File, error) {
+// openRequestedVersion opens the version that the address asks for, else the newest.
+func (p pathRequest) openRequestedVersion() (*space.File, error) {
 	v := p.R.URL.Query().Get("version")
 	if v == "" {
 		return p.fs.Open(p.R.Context(), p.path)
@@ -31,46 +31,46 @@ func (p place) open() (*space.File, error) {
 	return p.fs.OpenVersion(p.R.Context(), p.path, id)
 }
 
-// download sends a file, or a part of it, as it is in one version.
-func (q *request) download() error {
-	p, err := q.place()
+// handleDownload sends a file, or a part of it, as it is in one version.
+func (q *pageRequest) handleDownload() error {
+	p, err := q.resolvePath()
 	if err != nil {
 		return err
 	}
-	file, err := p.open()
+	file, err := p.openRequestedVersion()
 	if err != nil {
 		return err
 	}
 	defer file.Close()
 	info := file.Info()
-	sight, err := file.Look()
+	sniffed, err := file.Sniff()
 	if err != nil {
 		return err // better a sentence than half a file
 	}
-	how := "inline"
-	if !sight.Kind.Shown() || q.R.URL.Query().Has("save") {
-		how = "attachment"
+	dispositionType := "inline"
+	if !sniffed.Kind.CanDisplayInline() || q.R.URL.Query().Has("save") {
+		dispositionType = "attachment"
 	}
 	h := q.W.Header()
-	h.Set("Content-Type", browserType(sight))
-	h.Set("Content-Disposition", disposition(how, sight.Kind.Called(info.Name)))
+	h.Set("Content-Type", safeContentType(sniffed))
+	h.Set("Content-Disposition", contentDisposition(dispositionType, sniffed.Kind.NameWithExtension(info.Name)))
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set("Cache-Control", "private, no-cache")
 	h.Set("ETag", info.ETag())
-	download.Content(q.W, q.R, info.ModTime, file)
+	download.ServeContent(q.W, q.R, info.ModTime, file)
 	return nil
 }
 
-// browserType is the media type for a browser, which shows any text as a plain one, and
+// safeContentType is the media type for a browser, which shows any text as a plain one, and
 // is told nothing that could have it run what somebody stored.
-func browserType(s space.Sight) string {
+func safeContentType(s space.SniffResult) string {
 	switch {
-	case s.Kind.Class == filetype.Text:
-		return "text/plain; charset=" + s.Coding.Name
-	case !s.Kind.Shown() && s.Kind.Media != "application/pdf" && s.Kind.Class != filetype.Picture:
+	case s.Kind.Category == filetype.Text:
+		return "text/plain; charset=" + s.Charset.Name
+	case !s.Kind.CanDisplayInline() && s.Kind.MediaType != "application/pdf" && s.Kind.Category != filetype.Image:
 		return "application/octet-stream"
-	case s.Kind.Media == "image/svg+xml":
+	case s.Kind.MediaType == "image/svg+xml":
 		return "application/octet-stream"
 	}
-	return s.Kind.Media
+	return s.Kind.MediaType
 }

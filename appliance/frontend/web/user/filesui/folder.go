@@ -17,247 +17,247 @@ import (
 
 // Bounds of a list.
 const (
-	maxLines  = 200  // on one page
-	maxFound  = 5000 // by one search
-	maxMoveTo = 200
+	rowsPerPage      = 200  // on one page
+	maxSearchResults = 5000 // by one search
+	maxMoveTargets   = 200
 )
 
-// order is how a list is sorted: what its addresses say, and what a browser remembers.
-type order string
+// sortOrder is how a list is sorted: what its addresses say, and what a browser remembers.
+type sortOrder string
 
 const (
-	byName order = "name"
-	byTime order = "new"  // the newest first
-	bySize order = "size" // the largest first
+	sortByName sortOrder = "name"
+	sortByTime sortOrder = "new"  // the newest first
+	sortBySize sortOrder = "size" // the largest first
 )
 
-func orders() []order { return []order{byName, byTime, bySize} }
+func allSortOrders() []sortOrder { return []sortOrder{sortByName, sortByTime, sortBySize} }
 
-// words is the key of what an order is called.
-func (o order) words() string {
-	return map[order]string{byName: "files.by.name", byTime: "files.by.new", bySize: "files.by.size"}[o]
+// labelKey is the key of what an order is called.
+func (o sortOrder) labelKey() string {
+	return map[sortOrder]string{sortByName: "files.by.name", sortByTime: "files.by.new", sortBySize: "files.by.size"}[o]
 }
 
-// orderCookie remembers how somebody likes lists, at this browser.
-const orderCookie = cookie.Order
+// sortOrderCookie remembers how somebody likes lists, at this browser.
+const sortOrderCookie = cookie.SortOrderName
 
-// order is how the list is wanted, or was last time. A choice is remembered for a year.
-func (p place) order() order {
-	asked := order(p.R.URL.Query().Get("by"))
-	last := byName
-	if c, err := p.R.Cookie(orderCookie); err == nil && slices.Contains(orders(), order(c.Value)) {
-		last = order(c.Value)
+// requestedSortOrder is how the list is wanted, or was last time. A choice is remembered for a year.
+func (p pathRequest) requestedSortOrder() sortOrder {
+	requested := sortOrder(p.R.URL.Query().Get("by"))
+	last := sortByName
+	if c, err := p.R.Cookie(sortOrderCookie); err == nil && slices.Contains(allSortOrders(), sortOrder(c.Value)) {
+		last = sortOrder(c.Value)
 	}
-	if !slices.Contains(orders(), asked) {
+	if !slices.Contains(allSortOrders(), requested) {
 		return last
 	}
-	if asked != last {
-		cookie.Set(p.W, p.R, http.Cookie{Name: orderCookie, Value: string(asked), Path: "/files", MaxAge: 365 * 24 * 3600})
+	if requested != last {
+		cookie.Set(p.W, p.R, http.Cookie{Name: sortOrderCookie, Value: string(requested), Path: "/files", MaxAge: 365 * 24 * 3600})
 	}
-	return asked
+	return requested
 }
 
-// sortList sorts a list: folders, files, and at the end what computers left for themselves.
-func sortList(list []space.Info, by order) {
-	type ranked struct {
-		group    int
-		value    int64 // the larger comes first
-		alphabet int
-		from     int // its place in list, whose elements are too large to be moved about
+// sortListing sorts a list: folders, files, and at the end what computers left for themselves.
+func sortListing(list []space.Info, by sortOrder) {
+	type sortKey struct {
+		group         int
+		value         int64 // the larger comes first
+		nameRank      int
+		originalIndex int // its place in list, whose elements are too large to be moved about
 	}
-	ranks := make([]ranked, len(list))
+	ranks := make([]sortKey, len(list))
 	for i, info := range list {
-		ranks[i] = ranked{group: groupOf(info), from: i}
+		ranks[i] = sortKey{group: sortGroup(info), originalIndex: i}
 		switch {
-		case info.Dir:
-		case by == byTime:
-			ranks[i].value = moment(info).UnixMilli()
-		case by == bySize:
+		case info.IsDir:
+		case by == sortByTime:
+			ranks[i].value = modTimeOrCreated(info).UnixMilli()
+		case by == sortBySize:
 			ranks[i].value = info.Size
 		}
 	}
-	collation.Sort(ranks, func(r ranked) string { return list[r.from].Name })
+	collation.Sort(ranks, func(r sortKey) string { return list[r.originalIndex].Name })
 	for i := range ranks {
-		ranks[i].alphabet = i
+		ranks[i].nameRank = i
 	}
-	slices.SortFunc(ranks, func(a, b ranked) int {
-		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(b.value, a.value), cmp.Compare(a.alphabet, b.alphabet))
+	slices.SortFunc(ranks, func(a, b sortKey) int {
+		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(b.value, a.value), cmp.Compare(a.nameRank, b.nameRank))
 	})
 	unsorted := slices.Clone(list)
 	for i, r := range ranks {
-		list[i] = unsorted[r.from]
+		list[i] = unsorted[r.originalIndex]
 	}
 }
 
-// groupOf is 0 for folders, 1 for files, 2 for leftovers.
-func groupOf(i space.Info) int {
+// sortGroup is 0 for folders, 1 for files, 2 for leftovers.
+func sortGroup(i space.Info) int {
 	switch {
-	case filetype.Leftover(i.Name):
+	case filetype.IsSystemFile(i.Name):
 		return 2
-	case i.Dir:
+	case i.IsDir:
 		return 0
 	}
 	return 1
 }
 
-// filesBody is a folder, or what a search found.
-type filesBody struct {
-	Space, Name, URL, Removed string
-	Crumbs                    []crumb
-	Lines                     []line
-	Left                      []line // leftovers, which are folded away
-	Rows                      *rows  // writes both
-	Query                     string // what was searched for
-	More                      bool   // there may be more than was found
-	Where                     whereBody
-	Orders                    []choice
-	Pages                     []choice
-	Range                     string // which lines of how many are here, if not all
-	Page                      int    // this one, if it is not the first
+// listingBody is a folder, or what a search found.
+type listingBody struct {
+	Space, Name, URL, TrashURL string
+	Breadcrumbs                []breadcrumb
+	Entries                    []entryRow
+	JunkEntries                []entryRow   // leftovers, which are folded away
+	RowRenderer                *rowRenderer // writes both
+	Query                      string       // what was searched for
+	MayHaveMoreResults         bool         // there may be more than was found
+	Replication                replicationBody
+	SortLinks                  []viewLink
+	PageLinks                  []viewLink
+	RangeText                  string // which lines of how many are here, if not all
+	PageNumber                 int    // this one, if it is not the first
 
-	Zip, Begin string // the addresses that send it as a zip, and that begin an upload
-	// Pick shows boxes to tick; Folders are where what is ticked can go.
-	Pick    bool
-	Folders []string
-	In      string
+	ZipURL, UploadURL string // the addresses that send it as a zip, and that begin an upload
+	// SelectionMode shows boxes to tick; Folders are where what is ticked can go.
+	SelectionMode bool
+	MoveTargets   []string
+	CurrentDir    string
 
-	Shows  bool        // there are albums
-	Albums []AlbumLink // that the search found
-	Sites  []SiteLink  // the same
-	Site   *SiteLink   // whose files these are; else nil
-	ToSite string      // the page that makes a site: of this folder, or at the top a new one
-	Shared *shared     // nil for one's own files
-	Fixed  bool        // the person may only look
+	CanShare       bool              // there are albums
+	MatchingAlbums []AlbumLink       // that the search found
+	MatchingSites  []SiteLink        // the same
+	Site           *SiteLink         // whose files these are; else nil
+	NewSiteURL     string            // the page that makes a site: of this folder, or at the top a new one
+	Album          *albumListingInfo // nil for one's own files
+	ReadOnly       bool              // the person may only look
 }
 
-// choice is one way to look at a list.
-type choice struct {
+// viewLink is one way to look at a list.
+type viewLink struct {
 	Text, URL string
-	Now       bool // it is what is shown
+	Current   bool // it is what is shown
 	Rel       string
 }
 
-func (p place) showFolder(f *page.Form) error {
-	body, err := p.folder()
+func (p pathRequest) renderFolderPage(f *page.Form) error {
+	body, err := p.buildListingBody()
 	if err != nil {
 		return err
 	}
-	return p.Show("files", page.Page{Title: body.Name, Tab: "files", Form: f, Body: body, Wide: true, Live: body.Where.Growing || body.Shared != nil})
+	return p.Render("files", page.Page{Title: body.Name, ActiveTab: "files", Form: f, Body: body, Wide: true, AutoUpdates: body.Replication.Replicating || body.Album != nil})
 }
 
-func (p place) folder() (filesBody, error) {
-	body := filesBody{Space: p.space, URL: p.urlOf("/files", p.path), Removed: p.urlOf("/removed", ""), Crumbs: p.crumbs(),
-		Zip: p.urlOf("/zip", p.path), Begin: p.urlOf("/upload", p.path), In: p.path, Where: p.where(),
-		Shared: p.shared(), Fixed: p.fs.ReadOnly(), Shows: p.cfg.Albums != nil && p.site == nil, Site: p.site, ToSite: p.toSite()}
-	body.Rows = &rows{q: p.Request, icons: map[string]string{}}
+func (p pathRequest) buildListingBody() (listingBody, error) {
+	body := listingBody{Space: p.spaceName, URL: p.urlFor("/files", p.path), TrashURL: p.urlFor("/removed", ""), Breadcrumbs: p.breadcrumbs(),
+		ZipURL: p.urlFor("/zip", p.path), UploadURL: p.urlFor("/upload", p.path), CurrentDir: p.path, Replication: p.buildReplicationBody(),
+		Album: p.albumInfo(), ReadOnly: p.fs.ReadOnly(), CanShare: p.cfg.Albums != nil && p.site == nil, Site: p.site, NewSiteURL: p.newSiteURL()}
+	body.RowRenderer = &rowRenderer{req: p.Request, iconCache: map[string]string{}}
 	_, name := space.Split(p.path)
-	if body.Name = collation.Shown(name); name == "" {
-		body.Name = p.top()
+	if body.Name = collation.DisplayName(name); name == "" {
+		body.Name = p.rootTitle()
 	}
-	asked := p.R.URL.Query()
-	body.Query = strings.TrimSpace(asked.Get("q"))
-	body.Pick = asked.Has("pick") && body.Query == ""
-	by := p.order()
-	list, more, err := p.list(body.Query, by)
-	if err == nil && p.own() {
-		body.Albums, err = p.AlbumsCalled(p.Request, body.Query)
+	params := p.R.URL.Query()
+	body.Query = strings.TrimSpace(params.Get("q"))
+	body.SelectionMode = params.Has("pick") && body.Query == ""
+	by := p.requestedSortOrder()
+	list, more, err := p.listOrSearch(body.Query, by)
+	if err == nil && p.isPersonalSpace() {
+		body.MatchingAlbums, err = p.SearchAlbums(p.Request, body.Query)
 	}
-	if err == nil && p.own() {
-		body.Sites, err = p.sitesCalled(p.Request, body.Query)
+	if err == nil && p.isPersonalSpace() {
+		body.MatchingSites, err = p.searchSites(p.Request, body.Query)
 	}
 	if err != nil {
 		return body, err
 	}
-	at := p.turn(list, &body)
-	body.More = more && at+maxLines >= len(list)
-	shown := list[at:min(at+maxLines, len(list))]
-	body.Lines = make([]line, 0, len(shown))
+	offset := p.paginate(list, &body)
+	body.MayHaveMoreResults = more && offset+rowsPerPage >= len(list)
+	shown := list[offset:min(offset+rowsPerPage, len(list))]
+	body.Entries = make([]entryRow, 0, len(shown))
 	for _, info := range shown {
-		l := p.line(info, body.Query != "")
-		if l.Page = body.Page; body.Query == "" {
-			l.Folder, l.Picked = body.URL, body.Pick && asked.Get("pick") == info.Name
+		l := p.newEntryRow(info, body.Query != "")
+		if l.PageNumber = body.PageNumber; body.Query == "" {
+			l.ListingURL, l.Selected = body.URL, body.SelectionMode && params.Get("pick") == info.Name
 		}
-		if groupOf(info) == 2 {
-			body.Left = append(body.Left, l)
+		if sortGroup(info) == 2 {
+			body.JunkEntries = append(body.JunkEntries, l)
 		} else {
-			body.Lines = append(body.Lines, l)
+			body.Entries = append(body.Entries, l)
 		}
 	}
 	if len(list) > 1 {
-		for _, o := range orders() {
-			body.Orders = append(body.Orders, choice{Text: p.Say(o.words()), URL: p.look("by", string(o), "page", ""), Now: o == by})
+		for _, o := range allSortOrders() {
+			body.SortLinks = append(body.SortLinks, viewLink{Text: p.Translate(o.labelKey()), URL: p.listingURLWith("by", string(o), "page", ""), Current: o == by})
 		}
 	}
-	if body.Pick {
-		body.Folders, err = p.folders()
+	if body.SelectionMode {
+		body.MoveTargets, err = p.listMoveTargets()
 	}
 	return body, err
 }
 
-// list returns a folder, or what a search finds; more says that there may be more.
-func (p place) list(query string, by order) (list []space.Info, more bool, err error) {
+// listOrSearch returns a folder, or what a search finds; more says that there may be more.
+func (p pathRequest) listOrSearch(query string, by sortOrder) (list []space.Info, more bool, err error) {
 	if query == "" {
-		list, err = p.lists.of(p, by)
+		list, err = p.listings.get(p, by)
 		return list, false, err
 	}
-	list, more, err = p.fs.Search(p.R.Context(), query, maxFound)
-	sortList(list, by)
+	list, more, err = p.fs.Search(p.R.Context(), query, maxSearchResults)
+	sortListing(list, by)
 	return list, more, err
 }
 
-// turn returns where the page begins that is asked for, by its number or by a name that is
+// paginate returns where the page begins that is asked for, by its number or by a name that is
 // on it, and adds the ways to the others.
-func (p place) turn(list []space.Info, body *filesBody) (at int) {
-	asked := p.R.URL.Query()
-	last := max(0, len(list)-1) / maxLines
-	now, _ := strconv.Atoi(asked.Get("page")) // the first one for nonsense
-	now = min(max(now-1, 0), last)
-	name := asked.Get("at")
-	if body.Pick && !asked.Has("page") {
-		name = asked.Get("pick")
+func (p pathRequest) paginate(list []space.Info, body *listingBody) (offset int) {
+	params := p.R.URL.Query()
+	last := max(0, len(list)-1) / rowsPerPage
+	current, _ := strconv.Atoi(params.Get("page")) // the first one for nonsense
+	current = min(max(current-1, 0), last)
+	name := params.Get("at")
+	if body.SelectionMode && !params.Has("page") {
+		name = params.Get("pick")
 	}
 	if name != "" {
 		if i := slices.IndexFunc(list, func(i space.Info) bool { return i.Name == name }); i >= 0 {
-			now = i / maxLines
+			current = i / rowsPerPage
 		}
 	}
-	if now > 0 {
-		body.Page = now + 1
+	if current > 0 {
+		body.PageNumber = current + 1
 	}
 	if last > 0 {
-		body.Range = p.Say("files.range", "from", now*maxLines+1, "to", min((now+1)*maxLines, len(list)), "all", len(list))
+		body.RangeText = p.Translate("files.range", "from", current*rowsPerPage+1, "to", min((current+1)*rowsPerPage, len(list)), "all", len(list))
 	}
-	for _, n := range pagesNear(now, last) {
-		c := choice{Text: strconv.Itoa(n + 1), URL: p.look("page", strconv.Itoa(n+1), "at", ""), Now: n == now}
-		c.Rel = map[int]string{now - 1: "prev", now + 1: "next"}[n]
-		body.Pages = append(body.Pages, c)
+	for _, n := range pageLinkIndexes(current, last) {
+		c := viewLink{Text: strconv.Itoa(n + 1), URL: p.listingURLWith("page", strconv.Itoa(n+1), "at", ""), Current: n == current}
+		c.Rel = map[int]string{current - 1: "prev", current + 1: "next"}[n]
+		body.PageLinks = append(body.PageLinks, c)
 	}
-	return now * maxLines
+	return current * rowsPerPage
 }
 
-// pagesNear is the first page, the last, and those near this one; none when there is one.
-func pagesNear(now, last int) (list []int) {
+// pageLinkIndexes is the first page, the last, and those near this one; none when there is one.
+func pageLinkIndexes(current, last int) (list []int) {
 	for n := 0; n <= last && last > 0; n++ {
-		if n == 0 || n == last || n >= now-2 && n <= now+2 {
+		if n == 0 || n == last || n >= current-2 && n <= current+2 {
 			list = append(list, n)
 		}
 	}
 	return list
 }
 
-// look is the address of this list, seen otherwise: pairs change what the address asks for,
+// listingURLWith is the address of this list, seen otherwise: pairs change what the address asks for,
 // and an empty one takes it out.
-func (p place) look(pairs ...string) string {
-	asked := url.Values{}
+func (p pathRequest) listingURLWith(pairs ...string) string {
+	params := url.Values{}
 	for _, name := range []string{"q", "by", "page", "pick", "at"} {
 		if p.R.URL.Query().Has(name) {
-			asked.Set(name, p.R.URL.Query().Get(name))
+			params.Set(name, p.R.URL.Query().Get(name))
 		}
 	}
 	for i := 0; i+1 < len(pairs); i += 2 {
-		if asked.Set(pairs[i], pairs[i+1]); pairs[i+1] == "" {
-			asked.Del(pairs[i])
+		if params.Set(pairs[i], pairs[i+1]); pairs[i+1] == "" {
+			params.Del(pairs[i])
 		}
 	}
-	return p.urlOf("/files", p.path) + "?" + asked.Encode()
+	return p.urlFor("/files", p.path) + "?" + params.Encode()
 }

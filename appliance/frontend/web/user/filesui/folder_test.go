@@ -15,10 +15,10 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// put stores files past the pages, as a program does.
-func (w *world) put(t testing.TB, files map[string]string) {
+// writeFiles stores files past the pages, as a program does.
+func (w *testEnv) writeFiles(t testing.TB, files map[string]string) {
 	t.Helper()
-	fs, err := w.Space(t.Context(), idOf("ada"), "ada")
+	fs, err := w.Space(t.Context(), testAccountID("ada"), "ada")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,30 +29,30 @@ func (w *world) put(t testing.TB, files map[string]string) {
 	}
 }
 
-var shownName = regexp.MustCompile(`<span class="name"><bdi>([^<]*)</bdi>`)
+var listedNamePattern = regexp.MustCompile(`<span class="name"><bdi>([^<]*)</bdi>`)
 
-// shown returns the names in a list, as they stand.
-func shown(body string) (names []string) {
-	for _, m := range shownName.FindAllStringSubmatch(body, -1) {
+// listedNames returns the names in a list, as they stand.
+func listedNames(body string) (names []string) {
+	for _, m := range listedNamePattern.FindAllStringSubmatch(body, -1) {
 		names = append(names, html.UnescapeString(m[1]))
 	}
 	return names
 }
 
-// TestNextPages: whoever follows the links sees every file once, in the order of people.
-func TestNextPages(t *testing.T) {
-	w, b := ada(t)
+// TestListing_PaginationShowsEveryFileOnce: whoever follows the links sees every file once, in the order of people.
+func TestListing_PaginationShowsEveryFileOnce(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
 	files := map[string]string{}
-	for i := range 2*maxLines + 5 {
+	for i := range 2*rowsPerPage + 5 {
 		files[fmt.Sprintf("IMG %d.txt", i)] = "x"
 	}
-	w.put(t, files)
+	w.writeFiles(t, files)
 	next := regexp.MustCompile(`<a href="([^"]*)" rel="next"`)
 	for _, from := range []string{"/files/ada", "/files/ada?q=img"} {
 		var seen []string
 		for at := from; at != ""; {
 			body, _ := b.get(at)
-			seen = append(seen, shown(body)...)
+			seen = append(seen, listedNames(body)...)
 			if at = ""; next.MatchString(body) {
 				at = html.UnescapeString(next.FindStringSubmatch(body)[1])
 			}
@@ -67,91 +67,91 @@ func TestNextPages(t *testing.T) {
 		}
 	}
 	body, _ := b.post("/files/ada/IMG%20399.txt?do=rename", "name", "IMG 399b.txt")
-	if names := shown(body); len(names) != maxLines || names[len(names)-1] != "IMG 399b.txt" {
+	if names := listedNames(body); len(names) != rowsPerPage || names[len(names)-1] != "IMG 399b.txt" {
 		t.Error("whoever renames a file is led to another page of the list")
 	}
 }
 
-// TestALargeListIsRight: it is read once for all its pages, and again after any change.
-func TestALargeListIsRight(t *testing.T) {
-	w, b := ada(t)
+// TestListingCache_RefreshesAfterChange: it is read once for all its pages, and again after any change.
+func TestListingCache_RefreshesAfterChange(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
 	files := map[string]string{}
-	for i := range largeList {
+	for i := range minCachedListingSize {
 		files[fmt.Sprintf("IMG %d.txt", i)] = ""
 	}
-	w.put(t, files)
+	w.writeFiles(t, files)
 	b.get("/files/ada")
-	if len(w.pages.lists.kept) != 1 {
-		t.Fatalf("%d lists are kept", len(w.pages.lists.kept))
+	if len(w.pages.listings.listings) != 1 {
+		t.Fatalf("%d lists are kept", len(w.pages.listings.listings))
 	}
-	w.put(t, map[string]string{"A new one.txt": ""})
+	w.writeFiles(t, map[string]string{"A new one.txt": ""})
 	body, _ := b.get("/files/ada")
-	if got := shown(body); got[0] != "A new one.txt" || len(w.pages.lists.kept) != 1 {
-		t.Errorf("%s is first; %d lists", got[0], len(w.pages.lists.kept))
+	if got := listedNames(body); got[0] != "A new one.txt" || len(w.pages.listings.listings) != 1 {
+		t.Errorf("%s is first; %d lists", got[0], len(w.pages.listings.listings))
 	}
 }
 
-// TestOrders: a list is sorted as somebody chose, until they choose otherwise.
-func TestOrders(t *testing.T) {
-	w, b := ada(t)
-	w.put(t, map[string]string{"b.txt": "12", "a.txt": "1", "c.txt": "123"})
+// TestListing_RemembersSortOrder: a list is sorted as somebody chose, until they choose otherwise.
+func TestListing_RemembersSortOrder(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	w.writeFiles(t, map[string]string{"b.txt": "12", "a.txt": "1", "c.txt": "123"})
 	for _, c := range [][2]string{{"", "a.txt b.txt c.txt"}, {"?by=new", "c.txt b.txt a.txt"}, {"", "c.txt b.txt a.txt"}, {"?by=name", "a.txt b.txt c.txt"}, {"", "a.txt b.txt c.txt"}, {"?by=nonsense", "a.txt b.txt c.txt"}, {"?by=size&page=9", "c.txt b.txt a.txt"}} {
 		body, _ := b.get("/files/ada" + c[0])
-		if got := strings.Join(shown(body), " "); got != c[1] {
+		if got := strings.Join(listedNames(body), " "); got != c[1] {
 			t.Errorf("%q: %s", c[0], got)
 		}
 	}
 }
 
-// TestLeftoversAreFoldedAway: what computers leave stands at the end, behind one word.
-func TestLeftoversAreFoldedAway(t *testing.T) {
-	w, b := ada(t)
-	w.put(t, map[string]string{"._photo.txt": "x", "photo.txt": "x", "Thumbs.db": "x", "zoo.txt": "x"})
+// TestListing_CollapsesJunkFiles: what computers leave stands at the end, behind one word.
+func TestListing_CollapsesJunkFiles(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	w.writeFiles(t, map[string]string{"._photo.txt": "x", "photo.txt": "x", "Thumbs.db": "x", "zoo.txt": "x"})
 	body, _ := b.get("/files/ada")
-	files, left, ok := strings.Cut(body, "<details class=\"left\">")
-	if got := strings.Join(shown(files), " "); !ok || got != "photo.txt zoo.txt" || len(shown(left)) != 2 {
-		t.Errorf("%s, then %q", got, shown(left))
+	files, junk, ok := strings.Cut(body, "<details class=\"left\">")
+	if got := strings.Join(listedNames(files), " "); !ok || got != "photo.txt zoo.txt" || len(listedNames(junk)) != 2 {
+		t.Errorf("%s, then %q", got, listedNames(junk))
 	}
-	has(t, left, "2 things that computers left here", "._photo.txt")
+	wantText(t, junk, "2 things that computers left here", "._photo.txt")
 }
 
-// TestNoNameHidesItsEnding: a program does not look like a photo.
-func TestNoNameHidesItsEnding(t *testing.T) {
-	w, b := ada(t)
-	w.put(t, map[string]string{"photo\u202egpj.exe": "x", "صورة.jpg": "x"})
+// TestListing_BidiOverrideCannotHideExtension: a program does not look like a photo.
+func TestListing_BidiOverrideCannotHideExtension(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	w.writeFiles(t, map[string]string{"photo\u202egpj.exe": "x", "صورة.jpg": "x"})
 	body, _ := b.get("/files/ada")
-	has(t, body, "<bdi>photogpj.exe</bdi>", "<bdi>صورة.jpg</bdi>", "a program")
+	wantText(t, body, "<bdi>photogpj.exe</bdi>", "<bdi>صورة.jpg</bdi>", "a program")
 	body, _ = b.get("/files/ada/photo%E2%80%AEgpj.exe")
-	has(t, body, "<bdi>photogpj.exe</bdi></h1>", "This is a program.")
+	wantText(t, body, "<bdi>photogpj.exe</bdi></h1>", "This is a program.")
 	if saved := b.do(httptest.NewRequest("GET", "/get/ada/photo%E2%80%AEgpj.exe", nil)).Header.Get("Content-Disposition"); saved != "attachment; filename*=UTF-8''photogpj.exe" {
 		t.Errorf("it is saved as %s", saved)
 	}
 }
 
-// TestAPhotoIsAPhoto: whatever it is called, it is shown, has a small picture, and goes to
+// TestPhoto_RecognizedWithoutExtension: whatever it is called, it is shown, has a small picture, and goes to
 // other computers with an ending.
-func TestAPhotoIsAPhoto(t *testing.T) {
-	w, b := ada(t)
-	w.put(t, map[string]string{"Opa im Garten": aPicture(), "IMG_1007.JPG": aPicture()})
+func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	w.writeFiles(t, map[string]string{"Opa im Garten": testJPEG(), "IMG_1007.JPG": testJPEG()})
 	body, _ := b.post("/files/ada/IMG_1007.JPG?do=rename", "name", "Oma am See")
-	has(t, body, "“IMG_1007.JPG” is called “Oma am See.JPG” now.", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
+	wantText(t, body, "“IMG_1007.JPG” is called “Oma am See.JPG” now.", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
 	res := b.do(httptest.NewRequest("GET", "/small/ada/Opa%20im%20Garten", nil))
 	if res.Header.Get("Content-Type") != "image/jpeg" {
 		t.Errorf("its small picture is %v", res.Header)
 	}
 	body, _ = b.get("/files/ada/Opa%20im%20Garten")
-	has(t, body, `<img src="/get/ada/Opa%20im%20Garten"`)
+	wantText(t, body, `<img src="/get/ada/Opa%20im%20Garten"`)
 	h := b.do(httptest.NewRequest("GET", "/get/ada/Opa%20im%20Garten", nil)).Header
 	if h.Get("Content-Type") != "image/jpeg" || !strings.HasSuffix(h.Get("Content-Disposition"), "Opa%20im%20Garten.jpg") {
 		t.Errorf("downloaded: %v", h)
 	}
 	body, _ = b.post("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See")
-	has(t, body, "is called “Oma am See” now.")
+	wantText(t, body, "is called “Oma am See” now.")
 }
 
-// TestOldTexts: a text is read as it was written, and told to be what it is.
-func TestOldTexts(t *testing.T) {
-	w, b := ada(t)
+// TestTextFile_DetectsLegacyEncodings: a text is read as it was written, and told to be what it is.
+func TestTextFile_DetectsLegacyEncodings(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
 	old, err := charmap.Windows1252.NewEncoder().String("Grüße aus Köln, 5 €")
 	if err != nil {
 		t.Fatal(err)
@@ -160,15 +160,15 @@ func TestOldTexts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.put(t, map[string]string{"old.txt": old, "Brief": old, "late.txt": strings.Repeat("hens and eggs\n", 5000) + old, "phone.txt": chinese})
+	w.writeFiles(t, map[string]string{"old.txt": old, "Brief": old, "late.txt": strings.Repeat("hens and eggs\n", 5000) + old, "phone.txt": chinese})
 	for name, want := range map[string][2]string{"old.txt": {"Grüße aus Köln, 5 €", "windows-1252"}, "Brief": {"Grüße aus Köln, 5 €", "windows-1252"}, "late.txt": {"hens", "windows-1252"}, "phone.txt": {"奶奶的菜谱", "gb18030"}} {
 		body, _ := b.get("/files/ada/" + name)
-		has(t, body, want[0])
+		wantText(t, body, want[0])
 		res := b.do(httptest.NewRequest("GET", "/get/ada/"+name, nil))
 		if got := res.Header.Get("Content-Type"); got != "text/plain; charset="+want[1] {
 			t.Errorf("%s is told to be %s", name, got)
 		}
-		if name == "old.txt" && b.body(res) != old {
+		if name == "old.txt" && b.readBody(res) != old {
 			t.Error("its bytes were changed")
 		}
 	}
@@ -180,10 +180,10 @@ func BenchmarkFolder(b *testing.B) {
 	for i := range list {
 		list[i] = space.Info{Name: fmt.Sprintf("IMG_%05d.JPG", i*7919%100_000), Size: int64(i), ModTime: time.Unix(int64(i), 0)}
 	}
-	for _, by := range orders() {
+	for _, by := range allSortOrders() {
 		b.Run(string(by), func(b *testing.B) {
 			for b.Loop() {
-				sortList(append([]space.Info(nil), list...), by)
+				sortListing(append([]space.Info(nil), list...), by)
 			}
 		})
 	}

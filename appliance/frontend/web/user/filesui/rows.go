@@ -9,20 +9,20 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// rows writes the lines of a list for files.html. Package template would take ten times as long for them as for all the rest of the page.
-type rows struct {
-	q     *page.Request
-	icons map[string]string // by kind
-	out   strings.Builder
-	err   error
+// rowRenderer writes the lines of a list for files.html. Package template would take ten times as long for them as for all the rest of the page.
+type rowRenderer struct {
+	req       *page.Request
+	iconCache map[string]string // by kind
+	out       strings.Builder
+	err       error
 }
 
-// markup is HTML of ours, with {} where a text goes: between elements, or in an attribute within double quotes.
+// trustedHTML is HTML of ours, with {} where a text goes: between elements, or in an attribute within double quotes.
 // Only constants are of this type, so nothing that people wrote is.
-type markup string
+type trustedHTML string
 
-// add writes markup, with texts that stay text. Addresses are escaped as such before, and begin with a path of ours.
-func (r *rows) add(m markup, texts ...string) {
+// writeHTML writes markup, with texts that stay text. Addresses are escaped as such before, and begin with a path of ours.
+func (r *rowRenderer) writeHTML(m trustedHTML, texts ...string) {
 	rest := string(m)
 	for _, text := range texts {
 		before, after, _ := strings.Cut(rest, "{}")
@@ -33,111 +33,117 @@ func (r *rows) add(m markup, texts ...string) {
 	r.out.WriteString(rest)
 }
 
-// Entries returns lines that lead to their files, each with its menu.
-func (r *rows) Entries(lines []line) (template.HTML, error) { return r.all(lines, r.entry) }
+// RenderEntries returns lines that lead to their files, each with its menu.
+func (r *rowRenderer) RenderEntries(entries []entryRow) (template.HTML, error) {
+	return r.renderRows(entries, r.writeEntry)
+}
 
-// Ticks returns lines with a box to tick.
-func (r *rows) Ticks(lines []line) (template.HTML, error) { return r.all(lines, r.tick) }
+// RenderCheckboxes returns lines with a box to tick.
+func (r *rowRenderer) RenderCheckboxes(entries []entryRow) (template.HTML, error) {
+	return r.renderRows(entries, r.writeCheckboxRow)
+}
 
-func (r *rows) all(lines []line, write func(*line)) (template.HTML, error) {
+func (r *rowRenderer) renderRows(entries []entryRow, write func(*entryRow)) (template.HTML, error) {
 	r.out.Reset()
-	for i := range lines {
-		if write(&lines[i]); i == 0 {
-			r.out.Grow(r.out.Len() * len(lines)) // the others are about as long
+	for i := range entries {
+		if write(&entries[i]); i == 0 {
+			r.out.Grow(r.out.Len() * len(entries)) // the others are about as long
 		}
 	}
 	return template.HTML(r.out.String()), r.err
 }
 
-func (r *rows) entry(l *line) {
-	if l.Keep != "" {
-		r.add(`<li data-key="{}">`, l.URL)
+func (r *rowRenderer) writeEntry(l *entryRow) {
+	if l.CopyToOwnURL != "" {
+		r.writeHTML(`<li data-key="{}">`, l.PageURL)
 	} else {
-		r.add(`<li>`)
+		r.writeHTML(`<li>`)
 	}
-	r.add("\n"+`<a class="file" href="{}">`, l.URL)
-	r.face(l)
-	r.add(`<span class="name"><bdi>{}</bdi>`, l.Shown)
+	r.writeHTML("\n"+`<a class="file" href="{}">`, l.PageURL)
+	r.writeIcon(l)
+	r.writeHTML(`<span class="name"><bdi>{}</bdi>`, l.DisplayName)
 	if l.Kind == "program" {
-		r.add(` <span class="tag">{}</span>`, r.q.Say("files.program"))
+		r.writeHTML(` <span class="tag">{}</span>`, r.req.Translate("files.program"))
 	}
-	if l.Where != "" {
-		r.add(`</span><span class="soft"><bdi>{}</bdi></span></a>`, l.Where)
+	if l.ParentName != "" {
+		r.writeHTML(`</span><span class="soft"><bdi>{}</bdi></span></a>`, l.ParentName)
 	} else {
-		r.add(`</span><span class="soft">{}</span></a>`, l.sizeAndTime())
+		r.writeHTML(`</span><span class="soft">{}</span></a>`, l.sizeAndTime())
 	}
-	r.add("\n"+`<details class="menu"><summary aria-label="{}"><span aria-hidden="true">···</span></summary><div>`, r.q.Say("files.actions", "name", l.Shown))
-	r.menu(l)
-	r.add("</div></details></li>\n")
+	r.writeHTML("\n"+`<details class="menu"><summary aria-label="{}"><span aria-hidden="true">···</span></summary><div>`, r.req.Translate("files.actions", "name", l.DisplayName))
+	r.writeMenu(l)
+	r.writeHTML("</div></details></li>\n")
 }
 
-func (r *rows) menu(l *line) {
-	works := r.q.OnlyShows == nil
-	changes := works && !l.Fixed
-	if changes {
-		r.add(`<form method="post" action="{}?do=rename"><label>{}<input name="name" value="{}" autocomplete="off" dir="auto"></label><button class="quiet">{}</button></form>`,
-			l.URL, r.q.Say("field.name"), l.Name, r.q.Say("files.rename"))
+func (r *rowRenderer) writeMenu(l *entryRow) {
+	fullyOperational := r.req.DegradedReason == nil
+	canChange := fullyOperational && !l.ReadOnly
+	if canChange {
+		r.writeHTML(`<form method="post" action="{}?do=rename"><label>{}<input name="name" value="{}" autocomplete="off" dir="auto"></label><button class="quiet">{}</button></form>`,
+			l.PageURL, r.req.Translate("field.name"), l.Name, r.req.Translate("files.rename"))
 	}
-	if changes && l.Folder != "" {
-		r.link(l.Folder+"?pick="+strings.ReplaceAll(url.QueryEscape(l.Name), "+", "%20"), r.q.Say("files.move.to"))
+	if canChange && l.ListingURL != "" {
+		r.writeLink(l.ListingURL+"?pick="+strings.ReplaceAll(url.QueryEscape(l.Name), "+", "%20"), r.req.Translate("files.move.to"))
 	}
-	if l.Dir {
-		r.add(`<a class="button quiet" href="{}" download>{}</a>`, l.Zip, r.q.Say("files.zip"))
+	if l.IsDir {
+		r.writeHTML(`<a class="button quiet" href="{}" download>{}</a>`, l.ZipURL, r.req.Translate("files.zip"))
 	} else {
-		r.link(l.Get+"?save", r.q.Say("files.download"))
+		r.writeLink(l.ContentURL+"?save", r.req.Translate("files.download"))
 	}
-	if works && l.Show != "" {
-		r.link(l.Show, r.q.Say("show.title"))
+	if fullyOperational && l.ShareURL != "" {
+		r.writeLink(l.ShareURL, r.req.Translate("show.title"))
 	}
-	if works && l.Site != "" {
-		r.link(l.Site, r.q.Say("sites.folder"))
+	if fullyOperational && l.NewSiteURL != "" {
+		r.writeLink(l.NewSiteURL, r.req.Translate("sites.folder"))
 	}
-	if works && l.Keep != "" {
-		r.add(`<form method="post" action="{}"><button class="quiet">{}</button></form>`, l.Keep, r.q.Say("album.keep"))
+	if fullyOperational && l.CopyToOwnURL != "" {
+		r.writeHTML(`<form method="post" action="{}"><button class="quiet">{}</button></form>`, l.CopyToOwnURL, r.req.Translate("album.keep"))
 	}
-	if changes {
-		r.add(`<form method="post" action="{}"><button class="quiet remove">{}</button></form>`, l.removal(), r.q.Say("files.remove"))
+	if canChange {
+		r.writeHTML(`<form method="post" action="{}"><button class="quiet remove">{}</button></form>`, l.deleteURL(), r.req.Translate("files.remove"))
 	}
 }
 
-func (r *rows) link(to, text string) { r.add(`<a class="button quiet" href="{}">{}</a>`, to, text) }
-
-func (r *rows) tick(l *line) {
-	r.add(`<li><label class="file pick"><input type="checkbox" name="pick" value="{}"`, l.Name)
-	if l.Picked {
-		r.add(` checked`)
-	}
-	r.add(`>`)
-	r.face(l)
-	r.add(`<span class="name"><bdi>{}</bdi></span><span class="soft">{}</span></label></li>`+"\n", l.Shown, l.sizeAndTime())
+func (r *rowRenderer) writeLink(to, text string) {
+	r.writeHTML(`<a class="button quiet" href="{}">{}</a>`, to, text)
 }
 
-// face writes what the template of that name does.
-func (r *rows) face(l *line) {
-	icon, drawn := r.icons[l.Kind]
-	if !drawn && r.err == nil {
-		icon, r.err = r.q.Part("files", "icon-kind", l.Kind)
-		r.icons[l.Kind] = icon
+func (r *rowRenderer) writeCheckboxRow(l *entryRow) {
+	r.writeHTML(`<li><label class="file pick"><input type="checkbox" name="pick" value="{}"`, l.Name)
+	if l.Selected {
+		r.writeHTML(` checked`)
 	}
-	r.add(`<span class="face">`)
+	r.writeHTML(`>`)
+	r.writeIcon(l)
+	r.writeHTML(`<span class="name"><bdi>{}</bdi></span><span class="soft">{}</span></label></li>`+"\n", l.DisplayName, l.sizeAndTime())
+}
+
+// writeIcon writes what the template of that name does.
+func (r *rowRenderer) writeIcon(l *entryRow) {
+	icon, cached := r.iconCache[l.Kind]
+	if !cached && r.err == nil {
+		icon, r.err = r.req.RenderFragment("files", "icon-kind", l.Kind)
+		r.iconCache[l.Kind] = icon
+	}
+	r.writeHTML(`<span class="face">`)
 	r.out.WriteString(icon)
-	if l.Small != "" {
-		r.add(`<img src="{}" alt="" loading="lazy" decoding="async" width="40" height="40">`, l.Small)
+	if l.ThumbnailURL != "" {
+		r.writeHTML(`<img src="{}" alt="" loading="lazy" decoding="async" width="40" height="40">`, l.ThumbnailURL)
 	}
-	r.add(`</span>`)
+	r.writeHTML(`</span>`)
 }
 
-func (l *line) sizeAndTime() string {
-	if l.Size != "" && l.When != "" {
-		return l.Size + " · " + l.When
+func (l *entryRow) sizeAndTime() string {
+	if l.Size != "" && l.ModifiedText != "" {
+		return l.Size + " · " + l.ModifiedText
 	}
-	return l.Size + l.When
+	return l.Size + l.ModifiedText
 }
 
-// removal is the address that removes it, and leads back to its page of the list.
-func (l *line) removal() string {
-	if l.Page == 0 {
-		return l.URL + "?do=remove"
+// deleteURL is the address that removes it, and leads back to its page of the list.
+func (l *entryRow) deleteURL() string {
+	if l.PageNumber == 0 {
+		return l.PageURL + "?do=remove"
 	}
-	return l.URL + "?do=remove&page=" + strconv.Itoa(l.Page)
+	return l.PageURL + "?do=remove&page=" + strconv.Itoa(l.PageNumber)
 }

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/net/html"
 )
 
-// seenIn returns what a browser makes of HTML: elements, attributes and texts, in their order.
-func seenIn(t *testing.T, text string) (seen []string) {
+// flattenHTML returns what a browser makes of HTML: elements, attributes and texts, in their order.
+func flattenHTML(t *testing.T, text string) (seen []string) {
 	doc, err := html.Parse(strings.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
@@ -26,25 +26,25 @@ func seenIn(t *testing.T, text string) (seen []string) {
 	return seen
 }
 
-func hostileNames() []string {
+func injectionFileNames() []string {
 	return []string{`"><script>alert(1)<`, `' onfocus='x`, `&lt;&amp &#x3c;`, `{} {name}`, `<!--`, `javascript:x?a=b&do=remove#c+%41`}
 }
 
 // Whatever stands in any field of a line, the page is that of a harmless word, with the text in its places.
-func TestTextStaysTextInRows(t *testing.T) {
-	w, _ := ada(t)
+func TestRowRenderer_EscapesAllFields(t *testing.T) {
+	w, _ := newEnvWithBrowser(t)
 	write := func(s string) []string {
-		r := &rows{q: w.site.Request(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)), icons: map[string]string{}}
-		file := line{Name: s, Shown: s, URL: s, Get: s, Small: s, Size: s, When: s, Show: s, Keep: s, Kind: "program", Page: 2}
-		lines := []line{file, {Name: s, Shown: s, URL: s, Zip: s, Where: s, Site: s, Kind: "folder", Dir: true, Picked: true}}
-		entries, err := r.Entries(lines)
-		ticks, _ := r.Ticks(lines)
+		r := &rowRenderer{req: w.site.NewRequest(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)), iconCache: map[string]string{}}
+		file := entryRow{Name: s, DisplayName: s, PageURL: s, ContentURL: s, ThumbnailURL: s, Size: s, ModifiedText: s, ShareURL: s, CopyToOwnURL: s, Kind: "program", PageNumber: 2}
+		lines := []entryRow{file, {Name: s, DisplayName: s, PageURL: s, ZipURL: s, ParentName: s, NewSiteURL: s, Kind: "folder", IsDir: true, Selected: true}}
+		entries, err := r.RenderEntries(lines)
+		checkboxes, _ := r.RenderCheckboxes(lines)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return seenIn(t, string(entries+ticks))
+		return flattenHTML(t, string(entries+checkboxes))
 	}
-	for _, name := range hostileNames() {
+	for _, name := range injectionFileNames() {
 		want := write("HARMLESS")
 		for i := range want {
 			want[i] = strings.ReplaceAll(want[i], "HARMLESS", name)
@@ -55,25 +55,25 @@ func TestTextStaysTextInRows(t *testing.T) {
 	}
 }
 
-func TestTheAddressesOfARowLeadToItsFile(t *testing.T) {
-	w, b := ada(t)
-	for _, name := range hostileNames() {
-		w.put(t, map[string]string{name: "x"})
+func TestRowRenderer_URLsPointToFile(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	for _, name := range injectionFileNames() {
+		w.writeFiles(t, map[string]string{name: "x"})
 	}
 	body, _ := b.get("/files/ada")
-	var led []string
-	for _, seen := range seenIn(t, body) {
+	var targets []string
+	for _, seen := range flattenHTML(t, body) {
 		if key, to, _ := strings.Cut(seen, "="); key == "href" || key == "action" {
 			u, err := url.Parse(to)
 			if err != nil || u.Scheme != "" {
 				t.Fatalf("%s: %v", seen, err)
 			}
-			led = append(led, u.Path+" "+u.Query().Get("do")+u.Query().Get("pick"))
+			targets = append(targets, u.Path+" "+u.Query().Get("do")+u.Query().Get("pick"))
 		}
 	}
-	for _, name := range hostileNames() {
+	for _, name := range injectionFileNames() {
 		for _, want := range []string{"/files/ada/" + name + " ", "/get/ada/" + name + " ", "/files/ada/" + name + " rename", "/files/ada/" + name + " remove", "/files/ada " + name} {
-			if !slices.Contains(led, want) {
+			if !slices.Contains(targets, want) {
 				t.Errorf("nothing leads to %q", want)
 			}
 		}

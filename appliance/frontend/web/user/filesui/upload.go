@@ -13,217 +13,217 @@ import (
 
 // Of the files of one upload so many are remembered, and of so many something is said by name.
 const (
-	maxHere = 10_000
-	maxSaid = 100
+	maxRememberedFiles = 10_000
+	maxUploadMessages  = 100
 )
 
-// uploaded is what became of the files of one upload.
-type uploaded struct {
-	stored int // files that are new
-	same   int // files that were here already, with the same bytes
-	kept   int // the fewest houses
-	last   string
-	here   []space.Info
-	paths  map[string]bool // of those that are new
-	beside []space.Answer  // those whose name something else has
-	lines  []string
-	unsaid int // lines that were too many
-	bad    bool
+// uploadSummary is what became of the files of one upload.
+type uploadSummary struct {
+	newCount        int // files that are new
+	duplicateCount  int // files that were here already, with the same bytes
+	minCopies       int // the fewest houses
+	lastName        string
+	files           []space.Info
+	newPaths        map[string]bool     // of those that are new
+	renamed         []space.WriteResult // those whose name something else has
+	messages        []string
+	omittedMessages int // lines that were too many
+	hasFailures     bool
 }
 
-// upload stores the files of a form in a folder, as they arrive.
-func (p place) upload() error {
-	if err := p.fs.Fits(p.R.Context(), p.R.ContentLength); err != nil {
+// handleFormUpload stores the files of a form in a folder, as they arrive.
+func (p pathRequest) handleFormUpload() error {
+	if err := p.fs.CheckFreeSpace(p.R.Context(), p.R.ContentLength); err != nil {
 		return err
 	}
-	body := &formBody{p.R.Body, p.R.ContentLength}
+	body := &countingBody{p.R.Body, p.R.ContentLength}
 	p.R.Body = body
 	mr, err := p.R.MultipartReader()
 	if err != nil {
-		return errors.Join(page.ErrTooLarge, err)
+		return errors.Join(page.ErrFormTooLarge, err)
 	}
-	var u uploaded
-	crowd, folders := p.uploads.Crowd(), p.fs.Folders()
+	var u uploadSummary
+	batch, folders := p.uploads.NewBatch(), p.fs.NewFolderCreator()
 	part, err := mr.NextPart()
 	for ; err == nil; part, err = mr.NextPart() {
 		if part.FileName() != "" {
-			crowd.Add(p.R.Context(), p.ofForm(&u, part.FileName(), folders), space.Expect(part, body.left))
+			batch.Add(p.R.Context(), p.newFormFileUpload(&u, part.FileName(), folders), space.WithSizeHint(part, body.remaining))
 		}
 	}
-	if crowd.Wait(); !errors.Is(err, io.EOF) {
-		u.failed(p, "", errors.Join(space.ErrCut, err))
+	if batch.Wait(); !errors.Is(err, io.EOF) {
+		u.addFailure(p, "", errors.Join(space.ErrUploadTruncated, err))
 	}
-	if p.inbox != nil {
-		return p.tell(&u)
+	if p.uploadTarget != nil {
+		return p.respondViaTarget(&u)
 	}
-	if u.empty() {
+	if u.isEmpty() {
 		f := p.NewForm()
-		f.Wrong("files", "need.files")
-		return p.showFolder(f)
+		f.AddError("files", "need.files")
+		return p.renderFolderPage(f)
 	}
-	return p.backTo(p.path, u.note(p))
+	return p.redirectToFolder(p.path, u.flashMessage(p))
 }
 
-// formBody counts what is yet to come of a form: its files have no lengths of their own.
-type formBody struct {
+// countingBody counts what is yet to come of a form: its files have no lengths of their own.
+type countingBody struct {
 	io.ReadCloser
-	left int64
+	remaining int64
 }
 
 // Read reads and counts.
-func (b *formBody) Read(p []byte) (int, error) {
+func (b *countingBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	b.left -= int64(n)
+	b.remaining -= int64(n)
 	return n, err
 }
 
-// ofForm says where a file of a form goes, and has u told what became of it.
-func (p place) ofForm(u *uploaded, sent string, folders *space.Folders) upload.Coming {
-	name := path.Base(space.Fit(strings.ReplaceAll(sent, `\`, "/")))
-	store := coming{FS: p.fs, path: space.Join(p.path, name), inbox: p.inbox, folders: folders}
-	return upload.Coming{Name: name, Store: store, Tell: func(a space.Answer, err error) {
+// newFormFileUpload says where a file of a form goes, and has u told what became of it.
+func (p pathRequest) newFormFileUpload(u *uploadSummary, filename string, folders *space.FolderCreator) upload.BatchFile {
+	name := path.Base(space.SanitizePath(strings.ReplaceAll(filename, `\`, "/")))
+	store := uploadFileStore{FS: p.fs, path: space.Join(p.path, name), uploadTarget: p.uploadTarget, folders: folders}
+	return upload.BatchFile{Name: name, Store: store, OnResult: func(a space.WriteResult, err error) {
 		if err == nil {
-			u.add(p, a)
+			u.addFile(p, a)
 			return
 		}
 		if p.R.Context().Err() == nil && !errors.Is(err, space.ErrBadName) {
 			p.Logger.Info("upload", "err", err)
 		}
-		u.failed(p, name, err)
+		u.addFailure(p, name, err)
 	}}
 }
 
-// empty reports whether nothing was sent.
-func (u *uploaded) empty() bool { return u.stored+u.same == 0 && !u.bad }
+// isEmpty reports whether nothing was sent.
+func (u *uploadSummary) isEmpty() bool { return u.newCount+u.duplicateCount == 0 && !u.hasFailures }
 
-// add counts one that is here.
-func (u *uploaded) add(p place, a space.Answer) {
-	remembered := len(u.here) < maxHere
-	if u.last = a.Info.Name; remembered {
-		u.here = append(u.here, a.Info)
+// addFile counts one that is here.
+func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
+	remembered := len(u.files) < maxRememberedFiles
+	if u.lastName = a.Info.Name; remembered {
+		u.files = append(u.files, a.Info)
 	}
-	if a.Same {
-		u.same++
+	if a.AlreadyExisted {
+		u.duplicateCount++
 		return
 	}
-	if u.stored == 0 || a.Kept < u.kept {
-		u.kept = a.Kept
+	if u.newCount == 0 || a.Copies < u.minCopies {
+		u.minCopies = a.Copies
 	}
-	if u.stored++; !remembered {
-		u.beside = nil // it is not known any more which came together
+	if u.newCount++; !remembered {
+		u.renamed = nil // it is not known any more which came together
 		return
 	}
-	if u.paths == nil {
-		u.paths = map[string]bool{}
+	if u.newPaths == nil {
+		u.newPaths = map[string]bool{}
 	}
-	u.paths[a.Info.Path] = true
+	u.newPaths[a.Info.Path] = true
 	switch {
-	case a.Beside:
-		u.say(p.Say("beside", "name", a.Info.Name))
-	case a.Meant != "":
-		u.beside = append(u.beside, a)
+	case a.IsConflictCopy:
+		u.addMessage(p.Translate("beside", "name", a.Info.Name))
+	case a.RequestedPath != "":
+		u.renamed = append(u.renamed, a)
 	}
 }
 
-func (u *uploaded) failed(p place, name string, err error) {
-	u.bad = true
+func (u *uploadSummary) addFailure(p pathRequest, name string, err error) {
+	u.hasFailures = true
 	if name == "" {
-		name = p.Say("upload.rest")
+		name = p.Translate("upload.rest")
 	}
-	u.say(p.Say("upload.failed", "name", name, "why", space.ExplainIn(p.Words, err).String()))
+	u.addMessage(p.Translate("upload.failed", "name", name, "why", space.ExplainErrorIn(p.Translator, err).String()))
 }
 
-func (u *uploaded) say(line string) {
-	if len(u.lines) < maxSaid {
-		u.lines = append(u.lines, line)
+func (u *uploadSummary) addMessage(line string) {
+	if len(u.messages) < maxUploadMessages {
+		u.messages = append(u.messages, line)
 	} else {
-		u.unsaid++
+		u.omittedMessages++
 	}
 }
 
-func (u *uploaded) note(p place) page.Note {
-	n := page.Note{Bad: u.bad, Text: p.Say("upload.done", "n", u.stored, "name", u.last)}
+func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
+	n := page.Flash{IsError: u.hasFailures, Text: p.Translate("upload.done", "n", u.newCount, "name", u.lastName)}
 	switch {
-	case u.stored == 0 && u.same == 0:
-		n.Text = p.Say("upload.none")
-	case u.stored == 0:
-		n.Text = p.Say("upload.same", "n", u.same, "name", u.last)
+	case u.newCount == 0 && u.duplicateCount == 0:
+		n.Text = p.Translate("upload.none")
+	case u.newCount == 0:
+		n.Text = p.Translate("upload.same", "n", u.duplicateCount, "name", u.lastName)
 	default:
-		n.Lines = append(n.Lines, p.keptWords(u.kept))
+		n.Details = append(n.Details, p.describeCopies(u.minCopies))
 	}
-	if u.stored > 0 && u.same > 0 {
-		n.Lines = append(n.Lines, p.Say("upload.same.too", "n", u.same))
+	if u.newCount > 0 && u.duplicateCount > 0 {
+		n.Details = append(n.Details, p.Translate("upload.same.too", "n", u.duplicateCount))
 	}
-	if p.inbox == nil { // else nobody chose their places
-		u.offer(p, &n)
+	if p.uploadTarget == nil { // else nobody chose their places
+		u.offerReplace(p, &n)
 	}
-	if n.Lines = append(n.Lines, u.lines...); u.unsaid > 0 {
-		n.Lines = append(n.Lines, p.Say("upload.failed.more", "n", u.unsaid))
+	if n.Details = append(n.Details, u.messages...); u.omittedMessages > 0 {
+		n.Details = append(n.Details, p.Translate("upload.failed.more", "n", u.omittedMessages))
 	}
 	return n
 }
 
-// offer says which files have a name that was taken, and lets people put them in the place
+// offerReplace says which files have a name that was taken, and lets people put them in the place
 // of what has it. Files that came together never replace each other.
-func (u *uploaded) offer(p place, n *page.Note) {
+func (u *uploadSummary) offerReplace(p pathRequest, n *page.Flash) {
 	times := map[string]int{}
-	for _, a := range u.beside {
-		times[a.Meant]++
+	for _, a := range u.renamed {
+		times[a.RequestedPath]++
 	}
-	var fresh, old []string
+	var newPaths, oldPaths []string
 	name := ""
-	for _, a := range u.beside {
-		if p.mayReplace(a.Meant) && !u.paths[a.Meant] && times[a.Meant] == 1 && len(old) < maxReplaced {
-			fresh, old = append(fresh, a.Info.Path[1:]), append(old, a.Meant[1:])
+	for _, a := range u.renamed {
+		if p.canReplace(a.RequestedPath) && !u.newPaths[a.RequestedPath] && times[a.RequestedPath] == 1 && len(oldPaths) < maxReplacedFiles {
+			newPaths, oldPaths = append(newPaths, a.Info.Path[1:]), append(oldPaths, a.RequestedPath[1:])
 			name = a.Info.Name
 		}
 	}
-	if len(old) == 0 {
+	if len(oldPaths) == 0 {
 		return
 	}
-	n.Lines = append(n.Lines, p.Say("upload.beside", "n", len(old), "old", path.Base(old[0]), "name", name))
-	n.UndoBy(p.urlOf("/files", p.path)+"?do=replace", p.Say("upload.replace", "n", len(old)), "new", strings.Join(fresh, pathSep), "old", strings.Join(old, pathSep))
+	n.Details = append(n.Details, p.Translate("upload.beside", "n", len(oldPaths), "old", path.Base(oldPaths[0]), "name", name))
+	n.SetUndo(p.urlFor("/files", p.path)+"?do=replace", p.Translate("upload.replace", "n", len(oldPaths)), "new", strings.Join(newPaths, pathListSeparator), "old", strings.Join(oldPaths, pathListSeparator))
 }
 
-// mayReplace reports whether what has a path is the person's to change.
-func (p place) mayReplace(path string) bool {
-	if p.cares() {
+// canReplace reports whether what has a path is the person's to change.
+func (p pathRequest) canReplace(path string) bool {
+	if p.canManage() {
 		return true
 	}
 	info, err := p.fs.Stat(p.R.Context(), path)
-	return err == nil && p.fs.MayChange(info.Author)
+	return err == nil && p.fs.CanModify(info.Author)
 }
 
 const (
-	// pathSep parts paths in a field: no clean path has it.
-	pathSep = "//"
-	// maxReplaced bounds what one form can name.
-	maxReplaced = 100
+	// pathListSeparator parts paths in a field: no clean path has it.
+	pathListSeparator = "//"
+	// maxReplacedFiles bounds what one form can name.
+	maxReplacedFiles = 100
 )
 
-// replace puts files in the place of those whose names they were to have. What was there
+// handleReplace puts files in the place of those whose names they were to have. What was there
 // stays as an older version.
-func (p place) replace(f *page.Form) error {
-	fresh, old := strings.Split(f.Get("new"), pathSep), strings.Split(f.Get("old"), pathSep)
-	if len(fresh) != len(old) || len(old) > maxReplaced {
+func (p pathRequest) handleReplace(f *page.Form) error {
+	newPaths, oldPaths := strings.Split(f.Get("new"), pathListSeparator), strings.Split(f.Get("old"), pathListSeparator)
+	if len(newPaths) != len(oldPaths) || len(oldPaths) > maxReplacedFiles {
 		return space.ErrNotFound
 	}
-	var t tally
-	for i := range fresh {
-		info, a, err := p.replaceOne("/"+fresh[i], "/"+old[i])
+	var t bulkResult
+	for i := range newPaths {
+		info, a, err := p.replaceFile("/"+newPaths[i], "/"+oldPaths[i])
 		t.add(p, info, a, err)
 	}
-	return p.backTo(p.path, p.tallied(t, p.Say("did.replace", "n", len(t.names), "name", t.first())))
+	return p.redirectToFolder(p.path, p.bulkResultMessage(t, p.Translate("did.replace", "n", len(t.succeeded), "name", t.firstName())))
 }
 
-func (p place) replaceOne(from, to string) (info space.Info, a space.Answer, err error) {
+func (p pathRequest) replaceFile(from, to string) (info space.Info, a space.WriteResult, err error) {
 	_, info.Name = space.Split(from)
 	for _, at := range []string{from, to} {
-		there, err := p.fs.Stat(p.R.Context(), at)
+		existing, err := p.fs.Stat(p.R.Context(), at)
 		if err != nil {
 			return info, a, err
 		}
-		if there.Dir {
+		if existing.IsDir {
 			return info, a, space.ErrIsDirectory
 		}
 	}

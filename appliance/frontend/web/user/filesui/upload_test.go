@@ -9,41 +9,41 @@ import (
 
 // Rule: four photos that are called image.jpg are four photos, with and without scripts, and
 // nobody is told that somebody else did it.
-func TestOneNameForManyPhotos(t *testing.T) {
-	_, b := ada(t)
+func TestUpload_KeepsAllFilesWithSameName(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
 	body, _ := b.upload("/files/ada?do=upload", "files", "photo.jpg", "1", "photo.jpg", "2", "photo.jpg", "3", "photo.jpg", "4")
-	has(t, body, "4 files are here.", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
-	for _, never := range []string{"omebody else", "Replace", "another"} {
-		if strings.Contains(body, never) {
-			t.Errorf("the page says %q", never)
+	wantText(t, body, "4 files are here.", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
+	for _, forbidden := range []string{"omebody else", "Replace", "another"} {
+		if strings.Contains(body, forbidden) {
+			t.Errorf("the page says %q", forbidden)
 		}
 	}
 	body, _ = b.upload("/files/ada?do=upload", "files", "photo.jpg", "3")
-	has(t, body, "“photo (3).jpg” was here already, the very same.")
+	wantText(t, body, "“photo (3).jpg” was here already, the very same.")
 	if strings.Contains(body, "photo (5).jpg") {
 		t.Error("the same photo is stored twice")
 	}
 }
 
 // Rule: a folder arrives with its folders, one of its files at a time, whatever stands there.
-func TestAFolderArrives(t *testing.T) {
-	_, b := ada(t)
+func TestUpload_CreatesFolderTree(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
 	b.upload("/files/ada?do=upload", "files", "Holiday", "a text without an ending")
-	a, code := b.piece("POST", "/upload/ada/Holiday/Sea?folder=1", "")
-	if code != http.StatusOK || a.Begin != "/upload/ada/Holiday%20%282%29/Sea" {
+	a, code := b.sendUploadRequest("POST", "/upload/ada/Holiday/Sea?folder=1", "")
+	if code != http.StatusOK || a.FolderUploadURL != "/upload/ada/Holiday%20%282%29/Sea" {
 		t.Fatalf("%d %+v", code, a)
 	}
 	name := strings.Repeat("%E5%A4%8F", 100) + ".jpg" // 100 letters, as other systems allow
 	for i, name := range []string{"b.txt", "Icon%0D", name} {
-		f, code := b.piece("POST", fmt.Sprintf("%s/%s?size=1&key=%d", a.Begin, name, i), "")
+		f, code := b.sendUploadRequest("POST", fmt.Sprintf("%s/%s?size=1&key=%d", a.FolderUploadURL, name, i), "")
 		if code != http.StatusOK {
 			t.Fatalf("%s: %d %+v", name, code, f)
 		}
-		if p, _ := b.piece("PUT", "/uploads/"+f.ID+"?at=0", "b"); !p.Done {
+		if p, _ := b.sendUploadRequest("PUT", "/uploads/"+f.ID+"?at=0", "b"); !p.Done {
 			t.Errorf("%s: %+v", name, p)
 		}
 	}
-	if a, code := b.piece("POST", "/upload/ada/nothing/b.txt?size=1", ""); code != http.StatusConflict || a.Why == "" {
+	if a, code := b.sendUploadRequest("POST", "/upload/ada/nothing/b.txt?size=1", ""); code != http.StatusConflict || a.ErrorText == "" {
 		t.Errorf("into no folder: %d %+v", code, a)
 	}
 }

@@ -16,9 +16,9 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// asZip sends a folder with all that is in it as one file.
-func (q *request) asZip() error {
-	p, err := q.place()
+// handleZipDownload sends a folder with all that is in it as one file.
+func (q *pageRequest) handleZipDownload() error {
+	p, err := q.resolvePath()
 	if err != nil {
 		return err
 	}
@@ -28,28 +28,28 @@ func (q *request) asZip() error {
 	}
 	name := info.Name
 	if name == "" {
-		name = p.topFolder()
+		name = p.rootFolderName()
 	}
-	return p.sendZip(name, []space.Info{info})
+	return p.streamZip(name, []space.Info{info})
 }
 
-// sendZip sends files and folders as NAME.zip, as they are read: nothing is held but a few
+// streamZip sends files and folders as NAME.zip, as they are read: nothing is held but a few
 // chunks. What cannot be read is named in a text at the end, and the rest arrives.
-func (p place) sendZip(name string, infos []space.Info) error {
+func (p pathRequest) streamZip(name string, infos []space.Info) error {
 	h := p.W.Header()
 	h.Set("Content-Type", "application/zip")
-	h.Set("Content-Disposition", attachment(name+".zip"))
+	h.Set("Content-Disposition", attachmentDisposition(name+".zip"))
 	if p.R.Method == http.MethodHead {
 		return nil
 	}
-	z, ctx := zipping{place: p, out: zipstream.New(p.W)}, raftnode.InHaste(p.R.Context())
+	z, ctx := zipArchiver{pathRequest: p, out: zipstream.New(p.W)}, raftnode.WithFailFast(p.R.Context())
 	if len(infos) == 1 && infos[0].Path == "/" {
-		infos = z.list(ctx, infos[0])
+		infos = z.listFolder(ctx, infos[0])
 	}
-	z.addAll(ctx, infos, z.out.Top())
-	z.addDeep(ctx)
-	z.note(z.out.Top(), z.Say("zip.missing.file"), z.Say("zip.missing.text"), z.missing)
-	if p.R.Context().Err() != nil || z.broken != nil || z.out.Close() != nil {
+	z.addAll(ctx, infos, z.out.Root())
+	z.addTooDeepFolders(ctx)
+	z.addTextFile(z.out.Root(), z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.missingMessages)
+	if p.R.Context().Err() != nil || z.writeErr != nil || z.out.Close() != nil {
 		panic(http.ErrAbortHandler) // the browser left; else a cut line says more than a zip without its end
 	}
 	return nil
@@ -57,81 +57,81 @@ func (p place) sendZip(name string, infos []space.Info) error {
 
 // A file is read before its first byte is sent, so that one with a hole is left out cleanly.
 const (
-	zipHolds  = 8 << 20         // bytes that need not be read twice for that
-	zipProves = 5 * time.Second // of the rest what can be read so soon: the browser hears nothing meanwhile
+	zipBufferSize    = 8 << 20         // bytes that need not be read twice for that
+	zipVerifyTimeout = 5 * time.Second // of the rest what can be read so soon: the browser hears nothing meanwhile
 )
 
-// zipping is a zip on its way.
-type zipping struct {
-	place
-	out      *zipstream.Writer
-	patience zipstream.Patience
-	head     []byte       // of the file at hand
-	deep     []space.Info // folders that no computer could unpack in their place
-	missing  []string     // a line each
-	broken   error        // the line
+// zipArchiver is a zip on its way.
+type zipArchiver struct {
+	pathRequest
+	out             *zipstream.Writer
+	retryBudget     zipstream.Retrier
+	buf             []byte       // of the file at hand
+	tooDeepFolders  []space.Info // folders that no computer could unpack in their place
+	missingMessages []string     // a line each
+	writeErr        error        // the line
 }
 
 // addAll packs files, and folders with what is in them.
-func (z *zipping) addAll(ctx context.Context, infos []space.Info, into *zipstream.Folder) {
+func (z *zipArchiver) addAll(ctx context.Context, infos []space.Info, into *zipstream.Folder) {
 	for _, info := range infos {
-		into.Keep(info.Name)
+		into.Reserve(info.Name)
 	}
 	for _, info := range infos {
 		switch {
-		case z.broken != nil || ctx.Err() != nil:
+		case z.writeErr != nil || ctx.Err() != nil:
 			return
-		case !info.Dir:
-			if err := z.file(ctx, info, into); err != nil {
-				z.miss(info, err)
+		case !info.IsDir:
+			if err := z.addFile(ctx, info, into); err != nil {
+				z.recordMissing(info, err)
 			}
-		case into.Holds(info.Name):
-			z.folder(ctx, info, into)
+		case into.CanAddFolder(info.Name):
+			z.addFolder(ctx, info, into)
 		default:
-			z.deep = append(z.deep, info)
+			z.tooDeepFolders = append(z.tooDeepFolders, info)
 		}
 	}
 }
 
-// folder packs one, and returns where it stands.
-func (z *zipping) folder(ctx context.Context, dir space.Info, into *zipstream.Folder) string {
-	inner, err := into.Folder(dir.Name, moment(dir).In(z.Now().Location()))
-	if z.broken = err; err == nil {
-		z.addAll(ctx, z.list(ctx, dir), inner)
+// addFolder packs one, and returns where it stands.
+func (z *zipArchiver) addFolder(ctx context.Context, dir space.Info, into *zipstream.Folder) string {
+	inner, err := into.CreateFolder(dir.Name, modTimeOrCreated(dir).In(z.Now().Location()))
+	if z.writeErr = err; err == nil {
+		z.addAll(ctx, z.listFolder(ctx, dir), inner)
 	}
 	return inner.Path()
 }
 
-// addDeep packs the folders that lie too deep into one at the top, and says where they belong.
-func (z *zipping) addDeep(ctx context.Context) {
-	if len(z.deep) == 0 || z.broken != nil {
+// addTooDeepFolders packs the folders that lie too deep into one at the top, and says where they belong.
+func (z *zipArchiver) addTooDeepFolders(ctx context.Context) {
+	if len(z.tooDeepFolders) == 0 || z.writeErr != nil {
 		return
 	}
 	var into *zipstream.Folder
 	var lines []string
-	into, z.broken = z.out.Top().Folder(z.Say("zip.deep.folder"), z.Now())
-	for i := 0; i < len(z.deep) && z.broken == nil; i++ { // they become more on the way
-		dir := z.deep[i]
-		lines = append(lines, z.Say("zip.deep", "here", z.folder(ctx, dir, into), "name", dir.Path))
+	into, z.writeErr = z.out.Root().CreateFolder(z.Translate("zip.deep.folder"), z.Now())
+	for i := 0; i < len(z.tooDeepFolders) && z.writeErr == nil; i++ { // they become more on the way
+		dir := z.tooDeepFolders[i]
+		lines = append(lines, z.Translate("zip.deep", "here", z.addFolder(ctx, dir, into), "name", dir.Path))
 	}
-	z.note(into, z.Say("zip.deep.file"), z.Say("zip.deep.text"), lines)
+	z.addTextFile(into, z.Translate("zip.deep.file"), z.Translate("zip.deep.text"), lines)
 }
 
-func (z *zipping) list(ctx context.Context, dir space.Info) (list []space.Info) {
-	err := z.try(ctx, func() (err error) {
+func (z *zipArchiver) listFolder(ctx context.Context, dir space.Info) (list []space.Info) {
+	err := z.withRetry(ctx, func() (err error) {
 		list, err = z.fs.List(ctx, dir.Path)
 		return err
 	})
 	if err != nil {
-		z.miss(dir, err)
+		z.recordMissing(dir, err)
 	}
 	return list
 }
 
-// file packs a file whole, or returns why it cannot be read.
-func (z *zipping) file(ctx context.Context, info space.Info, into *zipstream.Folder) error {
+// addFile packs a file whole, or returns why it cannot be read.
+func (z *zipArchiver) addFile(ctx context.Context, info space.Info, into *zipstream.Folder) error {
 	var file *space.File
-	err := z.try(ctx, func() (err error) {
+	err := z.withRetry(ctx, func() (err error) {
 		file, err = z.fs.Open(ctx, info.Path)
 		return err
 	})
@@ -139,84 +139,84 @@ func (z *zipping) file(ctx context.Context, info space.Info, into *zipstream.Fol
 		return err
 	}
 	defer file.Close()
-	var is filetype.Kind
-	err = z.try(ctx, func() (err error) {
-		if is, err = file.Kind(); err != nil {
+	var kind filetype.Type
+	err = z.withRetry(ctx, func() (err error) {
+		if kind, err = file.DetectKind(); err != nil {
 			return err
 		}
-		return z.prove(file)
+		return z.verifyReadable(file)
 	})
 	if err != nil {
 		return err
 	}
 	var w io.Writer
-	w, z.broken = into.File(is.Called(info.Name), moment(info).In(z.Now().Location()), is.Class == filetype.Text)
-	for at := int64(0); z.broken == nil && len(z.head) > 0; {
-		if _, z.broken = w.Write(z.head); z.broken != nil {
+	w, z.writeErr = into.CreateFile(kind.NameWithExtension(info.Name), modTimeOrCreated(info).In(z.Now().Location()), kind.Category == filetype.Text)
+	for offset := int64(0); z.writeErr == nil && len(z.buf) > 0; {
+		if _, z.writeErr = w.Write(z.buf); z.writeErr != nil {
 			break
 		}
-		at += int64(len(z.head))
-		if err := z.try(ctx, func() error { return z.read(file, at, chunk.Size) }); err != nil {
-			z.broken = z.out.Drop()
+		offset += int64(len(z.buf))
+		if err := z.withRetry(ctx, func() error { return z.fillBuffer(file, offset, chunk.MaxSize) }); err != nil {
+			z.writeErr = z.out.DiscardFile()
 			return err
 		}
 	}
 	return nil
 }
 
-// prove reads the head of a file, and sees whether the rest can be read.
-func (z *zipping) prove(file *space.File) error {
-	err := z.read(file, 0, zipHolds)
-	for end := time.Now().Add(zipProves); err == nil && time.Now().Before(end); {
-		if _, err = io.CopyN(io.Discard, file, chunk.Size); err == io.EOF { // not one that wraps it: a line that ended
+// verifyReadable reads the head of a file, and sees whether the rest can be read.
+func (z *zipArchiver) verifyReadable(file *space.File) error {
+	err := z.fillBuffer(file, 0, zipBufferSize)
+	for deadline := time.Now().Add(zipVerifyTimeout); err == nil && time.Now().Before(deadline); {
+		if _, err = io.CopyN(io.Discard, file, chunk.MaxSize); err == io.EOF { // not one that wraps it: a line that ended
 			return nil
 		}
 	}
 	return err
 }
 
-// read makes head the bytes from at on, so many at most.
-func (z *zipping) read(file *space.File, at, most int64) error {
-	n := int(min(most, file.Size()-at))
-	z.head = slices.Grow(z.head[:0], n)[:n]
-	_, err := file.Seek(at, io.SeekStart)
+// fillBuffer makes head the bytes from at on, so many at most.
+func (z *zipArchiver) fillBuffer(file *space.File, offset, limit int64) error {
+	n := int(min(limit, file.Size()-offset))
+	z.buf = slices.Grow(z.buf[:0], n)[:n]
+	_, err := file.Seek(offset, io.SeekStart)
 	if err == nil {
-		_, err = io.ReadFull(file, z.head)
+		_, err = io.ReadFull(file, z.buf)
 	}
 	return err
 }
 
-// try asks again for what does not come at once from another house.
-func (z *zipping) try(ctx context.Context, fn func() error) (err error) {
-	z.patience.Try(ctx, func() bool {
+// withRetry asks again for what does not come at once from another house.
+func (z *zipArchiver) withRetry(ctx context.Context, fn func() error) (err error) {
+	z.retryBudget.Do(ctx, func() bool {
 		err = fn()
-		return errors.Is(err, space.ErrOwed) && !errors.Is(err, space.ErrRotten) || errors.Is(err, space.ErrUnreachable)
+		return errors.Is(err, space.ErrContentUnavailable) && !errors.Is(err, space.ErrContentLost) || errors.Is(err, space.ErrUnreachable)
 	})
 	return err
 }
 
-// miss notes what is not in the zip, and why.
-func (z *zipping) miss(info space.Info, err error) {
+// recordMissing notes what is not in the zip, and why.
+func (z *zipArchiver) recordMissing(info space.Info, err error) {
 	if z.R.Context().Err() == nil {
-		z.missing = append(z.missing, z.Say("zip.missing", "name", info.Path, "why", space.ExplainIn(z.Words, err).What))
+		z.missingMessages = append(z.missingMessages, z.Translate("zip.missing", "name", info.Path, "why", space.ExplainErrorIn(z.Translator, err).Problem))
 	}
 }
 
-// note adds a text if it has lines, with the mark and the ends of lines by which any
+// addTextFile adds a text if it has lines, with the mark and the ends of lines by which any
 // computer reads it.
-func (z *zipping) note(into *zipstream.Folder, name, text string, lines []string) {
-	if len(lines) == 0 || z.broken != nil {
+func (z *zipArchiver) addTextFile(into *zipstream.Folder, name, text string, lines []string) {
+	if len(lines) == 0 || z.writeErr != nil {
 		return
 	}
-	w, err := into.File(name, z.Now(), true)
+	w, err := into.CreateFile(name, z.Now(), true)
 	if err == nil {
 		_, err = io.WriteString(w, "\ufeff"+text+"\r\n\r\n"+strings.Join(lines, "\r\n")+"\r\n")
 	}
-	z.broken = err
+	z.writeErr = err
 }
 
-// moment is when something was made, or came here.
-func moment(info space.Info) time.Time {
+// modTimeOrCreated is when something was made, or came here.
+func modTimeOrCreated(info space.Info) time.Time {
 	if info.ModTime.IsZero() {
 		return info.Created
 	}

@@ -13,126 +13,126 @@ import (
 	"redhen/appliance/media/filetype"
 )
 
-// zipAll sends a folder, or all that the visitor sees of an album.
-func (v *visit) zipAll() error {
-	if !v.at.Look {
-		own, err := v.at.Own(v.R.Context())
+// handleZipAll sends a folder, or all that the visitor sees of an album.
+func (v *guestRequest) handleZipAll() error {
+	if !v.link.AllowView {
+		uploaded, err := v.link.GuestUploadPaths(v.R.Context())
 		if err != nil {
 			return err
 		}
-		return v.zip(v.at.Album, func(z *zipping) { z.files(own) })
+		return v.streamZip(v.link.AlbumTitle, func(z *zipDownload) { z.addFiles(uploaded) })
 	}
-	dir, err := v.path()
+	dir, err := v.requestedPath()
 	if err != nil {
 		return err
 	}
-	name := v.at.Thing.Name
-	if dir != v.at.Thing.Path {
+	name := v.link.Target.Name
+	if dir != v.link.Target.Path {
 		name = path.Base(dir)
 	}
-	return v.zip(name, func(z *zipping) { z.folder(dir, z.out.Top()) })
+	return v.streamZip(name, func(z *zipDownload) { z.addFolder(dir, z.archive.Root()) })
 }
 
-// zipChosen sends photos that were ticked, each named by the address of its page.
-func (v *visit) zipChosen() error {
-	if _, err := v.Form(); err != nil {
+// handleZipSelected sends photos that were ticked, each named by the address of its page.
+func (v *guestRequest) handleZipSelected() error {
+	if _, err := v.ParseForm(); err != nil {
 		return err
 	}
 	var paths []string
-	for _, pick := range v.R.Form["pick"][:min(len(v.R.Form["pick"]), onPage)] {
-		at, err := v.at.Path(v.R.Context(), path.Base(pick))
+	for _, pick := range v.R.Form["pick"][:min(len(v.R.Form["pick"]), pageSize)] {
+		filePath, err := v.link.ResolveToken(v.R.Context(), path.Base(pick))
 		if err != nil {
 			return err
 		}
-		paths = append(paths, at)
+		paths = append(paths, filePath)
 	}
-	return v.zip(v.at.Thing.Name, func(z *zipping) { z.files(paths) })
+	return v.streamZip(v.link.Target.Name, func(z *zipDownload) { z.addFiles(paths) })
 }
 
-// zip sends NAME.zip as it is read. What is left out is named in a text at the end.
-func (v *visit) zip(name string, fill func(*zipping)) error {
-	return v.share.zips.Do(v.R.Context(), func() error {
+// streamZip sends NAME.zip as it is read. What is left out is named in a text at the end.
+func (v *guestRequest) streamZip(name string, fill func(*zipDownload)) error {
+	return v.limits.zipSlots.Do(v.R.Context(), func() error {
 		v.W.Header().Set("Content-Type", "application/zip")
-		v.W.Header().Set("Content-Disposition", disposition("attachment", album.FolderOf(name)+".zip"))
+		v.W.Header().Set("Content-Disposition", contentDisposition("attachment", album.FolderNameForTitle(name)+".zip"))
 		if v.R.Method == http.MethodHead {
 			return nil
 		}
-		z := &zipping{visit: v, out: zipstream.New(v.W)}
+		z := &zipDownload{guestRequest: v, archive: zipstream.New(v.W)}
 		fill(z)
-		if len(z.missing) > 0 && z.broken == nil {
+		if len(z.skippedFiles) > 0 && z.writeErr == nil {
 			var w io.Writer
-			if w, z.broken = z.out.Top().File(v.Say("zip.missing.file"), v.Now(), true); z.broken == nil {
-				_, z.broken = io.WriteString(w, "\ufeff"+v.Say("visit.zip.missing")+"\r\n\r\n"+strings.Join(z.missing, "\r\n")+"\r\n")
+			if w, z.writeErr = z.archive.Root().CreateFile(v.Translate("zip.missing.file"), v.Now(), true); z.writeErr == nil {
+				_, z.writeErr = io.WriteString(w, "\ufeff"+v.Translate("visit.zip.missing")+"\r\n\r\n"+strings.Join(z.skippedFiles, "\r\n")+"\r\n")
 			}
 		}
-		if z.broken != nil || v.R.Context().Err() != nil || z.out.Close() != nil {
+		if z.writeErr != nil || v.R.Context().Err() != nil || z.archive.Close() != nil {
 			panic(http.ErrAbortHandler) // a cut line says more than a zip without its end
 		}
 		return nil
 	})
 }
 
-// zipping is a zip on its way.
-type zipping struct {
-	*visit
-	out     *zipstream.Writer
-	missing []string
-	broken  error // the line
+// zipDownload is a zip on its way.
+type zipDownload struct {
+	*guestRequest
+	archive      *zipstream.Writer
+	skippedFiles []string
+	writeErr     error // the line
 }
 
-func (z *zipping) over() bool { return z.broken != nil || z.R.Context().Err() != nil }
+func (z *zipDownload) isAborted() bool { return z.writeErr != nil || z.R.Context().Err() != nil }
 
-func (z *zipping) miss(at string, err error) {
-	why := z.explain(err)
-	z.missing = append(z.missing, z.Say("zip.missing", "name", shownName(at), "why", why.What+" "+why.Do))
+func (z *zipDownload) recordSkipped(filePath string, err error) {
+	userErr := z.userError(err)
+	z.skippedFiles = append(z.skippedFiles, z.Translate("zip.missing", "name", displayName(filePath), "why", userErr.Problem+" "+userErr.Advice))
 }
 
-// folder packs what is in one. An album has no folders here: they have the names of guests.
-func (z *zipping) folder(dir string, into *zipstream.Folder) {
-	list, err := z.at.List(z.R.Context(), dir)
+// addFolder packs what is in one. An album has no folders here: they have the names of guests.
+func (z *zipDownload) addFolder(dir string, parent *zipstream.Folder) {
+	list, err := z.link.List(z.R.Context(), dir)
 	if err != nil {
-		z.miss(dir, err)
+		z.recordSkipped(dir, err)
 	}
 	for _, info := range list {
-		inner := into
-		if info.Dir && !z.over() && !z.at.TakesGuests() && into.Holds(info.Name) {
-			inner, z.broken = into.Folder(info.Name, cmp.Or(info.ModTime, info.Created).In(z.Now().Location()))
+		inner := parent
+		if info.IsDir && !z.isAborted() && !z.link.SupportsUploads() && parent.CanAddFolder(info.Name) {
+			inner, z.writeErr = parent.CreateFolder(info.Name, cmp.Or(info.ModTime, info.Created).In(z.Now().Location()))
 		}
 		switch {
-		case z.over():
+		case z.isAborted():
 			return
-		case info.Dir:
-			z.folder(info.Path, inner)
+		case info.IsDir:
+			z.addFolder(info.Path, inner)
 		default:
-			z.file(info.Path, into)
+			z.addFile(info.Path, parent)
 		}
 	}
 }
 
-func (z *zipping) files(paths []string) {
-	for _, at := range paths {
-		if !z.over() {
-			z.file(at, z.out.Top())
+func (z *zipDownload) addFiles(paths []string) {
+	for _, filePath := range paths {
+		if !z.isAborted() {
+			z.addFile(filePath, z.archive.Root())
 		}
 	}
 }
 
-func (z *zipping) file(at string, into *zipstream.Folder) {
-	out, err := z.visit.out(at)
+func (z *zipDownload) addFile(filePath string, parent *zipstream.Folder) {
+	src, err := z.guestRequest.openDownload(filePath)
 	if err != nil {
-		z.miss(at, err)
+		z.recordSkipped(filePath, err)
 		return
 	}
-	defer out.Close()
+	defer src.Close()
 	var w io.Writer
-	w, z.broken = into.File(out.Kind.Called(out.Info.Name), cmp.Or(out.Info.ModTime, out.Info.Created).In(z.Now().Location()), out.Kind.Class == filetype.Text)
-	for b := make([]byte, 64<<10); z.broken == nil && err == nil; {
+	w, z.writeErr = parent.CreateFile(src.Kind.NameWithExtension(src.Info.Name), cmp.Or(src.Info.ModTime, src.Info.Created).In(z.Now().Location()), src.Kind.Category == filetype.Text)
+	for b := make([]byte, 64<<10); z.writeErr == nil && err == nil; {
 		var n int
-		n, err = out.Read(b)
-		_, z.broken = w.Write(b[:n])
+		n, err = src.Read(b)
+		_, z.writeErr = w.Write(b[:n])
 	}
-	if z.broken == nil && err != io.EOF { // not one that wraps it: a line that ended
-		z.miss(at, space.ErrOwed)
-		z.broken = z.out.Drop()
+	if z.writeErr == nil && err != io.EOF { // not one that wraps it: a line that ended
+		z.recordSkipped(filePath, space.ErrContentUnavailable)
+		z.writeErr = z.archive.DiscardFile()
 	}
 }

@@ -13,47 +13,49 @@ import (
 
 // Everybody in the circle can log in at every box, from anywhere. So a disk that is plugged in
 // is its keeper's alone, who may lend it to one person for a day.
-const loanLife = 24 * time.Hour
+const loanDuration = 24 * time.Hour
 
-type loan struct {
-	to    ident.AccountID
-	until time.Time
+type diskLoan struct {
+	borrower  ident.AccountID
+	expiresAt time.Time
 }
 
-// loans are by the IDs of volumes.
-type loans struct {
-	mu  sync.Mutex // guards all
-	all map[string]loan
+// loanTable are by the IDs of volumes.
+type loanTable struct {
+	mu       sync.Mutex // guards all
+	byVolume map[string]diskLoan
 }
 
-func (l *loans) set(id string, to loan) {
+func (l *loanTable) set(id string, loan diskLoan) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.all == nil {
-		l.all = map[string]loan{}
+	if l.byVolume == nil {
+		l.byVolume = map[string]diskLoan{}
 	}
-	l.all[id] = to
+	l.byVolume[id] = loan
 }
 
-func (l *loans) of(id string, now time.Time) ident.AccountID {
+func (l *loanTable) currentBorrower(id string, now time.Time) ident.AccountID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.After(l.all[id].until) {
-		delete(l.all, id)
+	if now.After(l.byVolume[id].expiresAt) {
+		delete(l.byVolume, id)
 	}
-	return l.all[id].to
+	return l.byVolume[id].borrower
 }
 
-// volumes returns those that the person may read.
-func (p *Pages) volumes(q *page.Request) []removable.Volume {
-	if p.Disks == nil {
+// accessibleVolumes returns those that the person may read.
+func (p *Pages) accessibleVolumes(q *page.Request) []removable.Volume {
+	if p.ListVolumes == nil {
 		return nil
 	}
-	return slices.DeleteFunc(p.Disks(), func(v removable.Volume) bool { return !q.KeepsThis() && p.loans.of(v.ID, q.Ran()) != q.Who.Account })
+	return slices.DeleteFunc(p.ListVolumes(), func(v removable.Volume) bool {
+		return !q.IsKeeperOfThisBox() && p.diskLoans.currentBorrower(v.ID, q.MonotonicNow()) != q.User.Account
+	})
 }
 
-func (p *Pages) volume(q *page.Request, id string) (removable.Volume, bool) {
-	for _, v := range p.volumes(q) {
+func (p *Pages) findReadableVolume(q *page.Request, id string) (removable.Volume, bool) {
+	for _, v := range p.accessibleVolumes(q) {
 		if v.ID == id && v.Readable {
 			return v, true
 		}
@@ -61,80 +63,80 @@ func (p *Pages) volume(q *page.Request, id string) (removable.Volume, bool) {
 	return removable.Volume{}, false
 }
 
-// disks is the part of the page that tells of them.
-type disks struct {
-	Seen, Keeper bool // the box sees disks; the person keeps it
-	House        string
-	Volumes      []volume
-	Others       []person // whom one may be lent to
+// diskSectionData is the part of the page that tells of them.
+type diskSectionData struct {
+	CanDetectDisks, IsKeeper bool // the box sees disks; the person keeps it
+	HouseName                string
+	Volumes                  []volumeEntry
+	BorrowerOptions          []userOption // whom one may be lent to
 }
 
-type volume struct {
+type volumeEntry struct {
 	removable.Volume
-	Why    string // it cannot be read
-	LentTo string
+	UnreadableReason string // it cannot be read
+	LentTo           string
 }
 
-type person struct {
+type userOption struct {
 	ID   ident.AccountID
 	Name string
 }
 
-func (p *Pages) disks(q *page.Request) disks {
-	d := disks{Seen: p.Disks != nil, Keeper: q.KeepsThis(), House: q.ThisBox().House}
+func (p *Pages) loadDiskSection(q *page.Request) diskSectionData {
+	d := diskSectionData{CanDetectDisks: p.ListVolumes != nil, IsKeeper: q.IsKeeperOfThisBox(), HouseName: q.LocalBoxNames().House}
 	names := map[ident.AccountID]string{}
-	if accounts, err := p.People.Accounts(); err == nil && d.Keeper { // else nobody is offered
-		names = page.People(accounts)
-		delete(names, q.Who.Account)
+	if accounts, err := p.Users.Accounts(); err == nil && d.IsKeeper { // else nobody is offered
+		names = page.DisplayNames(accounts)
+		delete(names, q.User.Account)
 	}
 	for id, name := range names {
-		d.Others = append(d.Others, person{id, name})
+		d.BorrowerOptions = append(d.BorrowerOptions, userOption{id, name})
 	}
-	slices.SortFunc(d.Others, func(a, b person) int { return cmp.Compare(a.Name, b.Name) })
-	for _, v := range p.volumes(q) {
-		d.Volumes = append(d.Volumes, volume{v, whyNot(q, v), names[p.loans.of(v.ID, q.Ran())]})
+	slices.SortFunc(d.BorrowerOptions, func(a, b userOption) int { return cmp.Compare(a.Name, b.Name) })
+	for _, v := range p.accessibleVolumes(q) {
+		d.Volumes = append(d.Volumes, volumeEntry{v, unreadableReason(q, v), names[p.diskLoans.currentBorrower(v.ID, q.MonotonicNow())]})
 	}
 	return d
 }
 
-func whyNot(q *page.Request, v removable.Volume) string {
+func unreadableReason(q *page.Request, v removable.Volume) string {
 	switch {
 	case v.Readable:
 		return ""
-	case v.Format == removable.Unknown:
-		return q.Say("bring.disk.unknown")
-	case v.Format == removable.Locked:
-		return q.Say("bring.disk.locked")
+	case v.FileSystem == removable.UnknownFileSystem:
+		return q.Translate("bring.disk.unknown")
+	case v.FileSystem == removable.Encrypted:
+		return q.Translate("bring.disk.locked")
 	}
-	return q.Say("bring.disk.format", "format", string(v.Format))
+	return q.Translate("bring.disk.format", "format", string(v.FileSystem))
 }
 
-func (p *Pages) liveDisks(q *page.Request) error {
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		html, err := q.Part("bring", "disks", p.disks(q))
+func (p *Pages) handleLiveDisks(q *page.Request) error {
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		html, err := q.RenderFragment("bring", "disks", p.loadDiskSection(q))
 		return html, nil, err
 	})
 }
 
-// lend lets somebody else read a disk; to nobody, it ends that.
-func (p *Pages) lend(q *page.Request) error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleLendDisk lets somebody else read a disk; to nobody, it ends that.
+func (p *Pages) handleLendDisk(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	v, ok := p.volume(q, f.Get("disk"))
+	v, ok := p.findReadableVolume(q, f.Get("disk"))
 	if !ok {
-		return onward(q, false, "bring.disk.gone")
+		return redirectToImportPage(q, false, "bring.disk.gone")
 	}
 	to := ident.AccountID(f.Get("to"))
-	if before := p.loans.of(v.ID, q.Ran()); before != to {
-		if job, ok := p.Porter.Of(before); ok && job.Disk == v.ID && job.Stage.Busy() {
-			p.Porter.Stop(before)
+	if before := p.diskLoans.currentBorrower(v.ID, q.MonotonicNow()); before != to {
+		if job, ok := p.Jobs.JobForUser(before); ok && job.DiskID == v.ID && job.Stage.IsActive() {
+			p.Jobs.StopJob(before)
 		}
 	}
-	p.loans.set(v.ID, loan{to, q.Ran().Add(loanLife)})
-	return onward(q, true, "")
+	p.diskLoans.set(v.ID, diskLoan{to, q.MonotonicNow().Add(loanDuration)})
+	return redirectToImportPage(q, true, "")
 }

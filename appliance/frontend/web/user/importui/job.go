@@ -11,166 +11,166 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// view is a job in words.
-type view struct {
+// jobView is a job in words.
+type jobView struct {
 	jobs.Job
-	Head, Lead string
-	Lines      []string
-	Missed     []string // what cannot be read
-	Moving     bool     // it has a bar
-	Steps      []step
-	ReportLink string
-	Zips       string // the offer to remove them
+	Heading, LeadText string
+	DetailLines       []string
+	Missed            []string // what cannot be read
+	ShowProgress      bool     // it has a bar
+	Steps             []progressStep
+	ReportURL         string
+	ZipRemovalOffer   string // the offer to remove them
 }
 
-// step is one of those on the way to safety.
-type step struct{ State, Text, More string }
+// progressStep is one of those on the way to safety.
+type progressStep struct{ State, Text, Detail string }
 
-func (p *Pages) liveJob(q *page.Request) error {
-	if _, ok := p.Porter.Of(q.Who.Account); !ok && q.LeadsOn(here) {
+func (p *Pages) handleLiveJob(q *page.Request) error {
+	if _, ok := p.Jobs.JobForUser(q.User.Account); !ok && q.RedirectScriptPoll(basePath) {
 		return nil
 	}
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		job, _ := p.Porter.Of(q.Who.Account)
-		html, err := q.Part("bring-job", "now", p.view(q, job))
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		job, _ := p.Jobs.JobForUser(q.User.Account)
+		html, err := q.RenderFragment("bring-job", "now", p.newJobView(q, job))
 		return html, nil, err
 	})
 }
 
-func (p *Pages) view(q *page.Request, job jobs.Job) view {
-	v := view{Job: job}
-	if job.Stage == jobs.Done || job.Stage == jobs.Undone {
-		p.Porter.Saw(q.Who.Account, q.Now())
+func (p *Pages) newJobView(q *page.Request, job jobs.Job) jobView {
+	v := jobView{Job: job}
+	if job.Stage == jobs.StageDone || job.Stage == jobs.StageUndone {
+		p.Jobs.MarkResultSeen(q.User.Account, q.Now())
 	}
-	switch w, t := q.Words, job.Tally; job.Stage {
-	case jobs.Looking:
-		v.Head, v.Lead = q.Say("bring.looking"), importer.Counted(w, "bring.looked", t.Seen)
-	case jobs.Failed:
-		v.Head, v.Lead = q.Say("bring.failed"), trouble(q, job)
-	case jobs.Asking:
-		v.Head, v.Lines, v.Missed = t.Found(w), t.Before(w), missed(q, job)
-	case jobs.Copying, jobs.Full, jobs.Gone, jobs.Paused:
-		v.underWay(q)
-		if r, err := p.Status.Report(q.R.Context()); err == nil && importer.Alone(r) {
-			v.Steps[1] = step{Text: q.Say("bring.step.alone")}
+	switch w, t := q.Translator, job.Stats; job.Stage {
+	case jobs.StageScanning:
+		v.Heading, v.LeadText = q.Translate("bring.looking"), importer.TranslateCount(w, "bring.looked", t.Scanned)
+	case jobs.StageScanFailed:
+		v.Heading, v.LeadText = q.Translate("bring.failed"), jobErrorText(q, job)
+	case jobs.StageAwaitingConfirmation:
+		v.Heading, v.DetailLines, v.Missed = t.ContentsMessage(w), t.PreviewMessages(w), describeUnreadableFiles(q, job)
+	case jobs.StageCopying, jobs.StageNoSpace, jobs.StageDiskGone, jobs.StagePaused:
+		v.describeCopying(q)
+		if r, err := p.Status.Report(q.R.Context()); err == nil && importer.IsSingleHouse(r) {
+			v.Steps[1] = progressStep{Text: q.Translate("bring.step.alone")}
 		}
-	case jobs.Stopped:
-		v.Head, v.Lead, v.Lines = q.Say("bring.stopped"), t.Far(w), []string{q.Say("bring.stopped.text")}
-	case jobs.Done:
-		p.done(q, &v)
-	case jobs.Undoing:
-		v.Head, v.Lead = q.Say("bring.undoing"), job.Undone.Say(w)[0]
+	case jobs.StageStopped:
+		v.Heading, v.LeadText, v.DetailLines = q.Translate("bring.stopped"), t.ProgressMessage(w), []string{q.Translate("bring.stopped.text")}
+	case jobs.StageDone:
+		p.describeFinished(q, &v)
+	case jobs.StageUndoing:
+		v.Heading, v.LeadText = q.Translate("bring.undoing"), job.UndoResult.Describe(w)[0]
 		if job.Err != nil {
-			v.Lines = []string{trouble(q, job), q.Say("bring.paused.text")}
+			v.DetailLines = []string{jobErrorText(q, job), q.Translate("bring.paused.text")}
 		}
-	case jobs.Undone:
-		v.Head, v.Lines = q.Say("bring.undone.head"), job.Undone.Say(w)
+	case jobs.StageUndone:
+		v.Heading, v.DetailLines = q.Translate("bring.undone.head"), job.UndoResult.Describe(w)
 	}
 	if job.Queued {
-		v.Lead = q.Say("bring.queued")
+		v.LeadText = q.Translate("bring.queued")
 	}
 	return v
 }
 
-func missed(q *page.Request, job jobs.Job) (lines []string) {
-	for _, m := range job.Unread {
-		lines = append(lines, m.Say(q.Words))
+func describeUnreadableFiles(q *page.Request, job jobs.Job) (lines []string) {
+	for _, m := range job.UnreadableFiles {
+		lines = append(lines, m.Describe(q.Translator))
 	}
-	if more := job.Tally.Unread - len(lines); more > 0 {
-		lines = append(lines, importer.Counted(q.Words, "bring.report.more", more))
+	if more := job.Stats.Unreadable - len(lines); more > 0 {
+		lines = append(lines, importer.TranslateCount(q.Translator, "bring.report.more", more))
 	}
 	return lines
 }
 
-func trouble(q *page.Request, job jobs.Job) string {
+func jobErrorText(q *page.Request, job jobs.Job) string {
 	switch {
 	case job.Err == nil: // before the restart
 		return ""
-	case errors.Is(job.Err, importer.ErrGone):
-		return q.Say("bring.disk.gone")
-	case errors.Is(job.Err, importer.ErrTooMany):
-		return importer.Counted(q.Words, "bring.too-many", importer.MaxPhotos)
-	case errors.Is(job.Err, jobs.ErrDisk):
-		return q.Say("bring.disk.damaged")
+	case errors.Is(job.Err, importer.ErrSourceGone):
+		return q.Translate("bring.disk.gone")
+	case errors.Is(job.Err, importer.ErrTooManyPhotos):
+		return importer.TranslateCount(q.Translator, "bring.too-many", importer.MaxPhotos)
+	case errors.Is(job.Err, jobs.ErrDiskUnreadable):
+		return q.Translate("bring.disk.damaged")
 	}
-	return space.ExplainIn(q.Words, job.Err).What
+	return space.ExplainErrorIn(q.Translator, job.Err).Problem
 }
 
-func (v *view) underWay(q *page.Request) {
-	v.Head, v.Lead, v.Moving = q.Say("bring.copying"), v.Tally.Far(q.Words), true
-	first := step{"now", q.Say("bring.step.here"), q.Say("bring.goes-on")}
+func (v *jobView) describeCopying(q *page.Request) {
+	v.Heading, v.LeadText, v.ShowProgress = q.Translate("bring.copying"), v.Stats.ProgressMessage(q.Translator), true
+	first := progressStep{"now", q.Translate("bring.step.here"), q.Translate("bring.goes-on")}
 	switch {
 	case v.Comparing:
-		v.Lines = []string{q.Say("bring.comparing")}
-	case v.Stage == jobs.Full:
-		v.Head, v.Lines = q.Say("bring.full"), []string{q.Say("bring.full.text", "bytes", q.Words.Bytes(v.Tally.Lacks))}
-	case v.Stage == jobs.Gone:
-		v.Head, v.Lines = q.Say("bring.gone"), []string{q.Say("bring.gone.text")}
-	case v.Stage == jobs.Paused:
-		v.Head, v.Lines = q.Say("bring.paused"), []string{trouble(q, v.Job), q.Say("bring.paused.text")}
-	case v.Rest > 0:
-		first.Text = importer.Ready(q.Words, q.Now(), v.Rest)
+		v.DetailLines = []string{q.Translate("bring.comparing")}
+	case v.Stage == jobs.StageNoSpace:
+		v.Heading, v.DetailLines = q.Translate("bring.full"), []string{q.Translate("bring.full.text", "bytes", q.Translator.FormatBytes(v.Stats.ShortfallBytes))}
+	case v.Stage == jobs.StageDiskGone:
+		v.Heading, v.DetailLines = q.Translate("bring.gone"), []string{q.Translate("bring.gone.text")}
+	case v.Stage == jobs.StagePaused:
+		v.Heading, v.DetailLines = q.Translate("bring.paused"), []string{jobErrorText(q, v.Job), q.Translate("bring.paused.text")}
+	case v.TimeRemaining > 0:
+		first.Text = importer.FinishTimeMessage(q.Translator, q.Now(), v.TimeRemaining)
 	}
-	second := step{Text: q.Say("bring.step.second")}
-	if v.Disk != "" {
-		first.More += " " + q.Say("bring.plugged")
-		second.More = q.Say("bring.step.then")
+	second := progressStep{Text: q.Translate("bring.step.second")}
+	if v.DiskID != "" {
+		first.Detail += " " + q.Translate("bring.plugged")
+		second.Detail = q.Translate("bring.step.then")
 	}
-	v.Steps = []step{first, second}
+	v.Steps = []progressStep{first, second}
 }
 
-func (p *Pages) done(q *page.Request, v *view) {
-	v.Head, v.Lines, v.Missed = q.Say("bring.done"), v.Tally.After(q.Words), missed(q, v.Job)
-	if v.Tally.Unread > 0 {
-		v.Head = q.Say("bring.done.but")
-	} else if v.Tally.Partial() {
-		v.Head = q.Say("bring.done.part")
+func (p *Pages) describeFinished(q *page.Request, v *jobView) {
+	v.Heading, v.DetailLines, v.Missed = q.Translate("bring.done"), v.Stats.ResultMessages(q.Translator), describeUnreadableFiles(q, v.Job)
+	if v.Stats.Unreadable > 0 {
+		v.Heading = q.Translate("bring.done.but")
+	} else if v.Stats.IsExportIncomplete() {
+		v.Heading = q.Translate("bring.done.part")
 	}
-	if v.Report != "" {
-		v.ReportLink = fileLink(q, v.Report)
+	if v.ReportPath != "" {
+		v.ReportURL = fileURL(q, v.ReportPath)
 	}
-	first, second := step{State: "done", Text: q.Say("bring.step.here.done")}, step{State: "now", Text: q.Say("bring.step.second")}
-	if v.Disk != "" {
-		first.More = q.Say("bring.unplug")
+	first, second := progressStep{State: "done", Text: q.Translate("bring.step.here.done")}, progressStep{State: "now", Text: q.Translate("bring.step.second")}
+	if v.DiskID != "" {
+		first.Detail = q.Translate("bring.unplug")
 	}
 	r, err := p.Status.Report(q.R.Context())
-	safe := err == nil && importer.Safe(r, q.Who.Name)
+	safe := err == nil && importer.IsReplicated(r, q.User.LoginName)
 	if safe {
-		second = step{State: "done", Text: q.Say("bring.step.second.done")}
-	} else if err == nil && importer.Alone(r) {
-		second = step{Text: q.Say("bring.step.alone")}
+		second = progressStep{State: "done", Text: q.Translate("bring.step.second.done")}
+	} else if err == nil && importer.IsSingleHouse(r) {
+		second = progressStep{Text: q.Translate("bring.step.alone")}
 	} else if err == nil {
-		second.More = meanwhile(r.Mine(q.Words, q.Who.Name, q.IsKeeper()))
+		second.Detail = replicationStatusText(r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()))
 	}
-	second.More += v.Tally.Erasing(q.Words, safe)
-	v.Steps = []step{first, second}
-	if zips := p.zipsOf(q, v.Job); len(zips) > 0 {
-		v.Zips = offer(q, zips, v.Tally.Left)
+	second.Detail += v.Stats.EraseAdvice(q.Translator, safe)
+	v.Steps = []progressStep{first, second}
+	if zips := p.removableZips(q, v.Job); len(zips) > 0 {
+		v.ZipRemovalOffer = zipRemovalOffer(q, zips, v.Stats.Skipped)
 	}
 }
 
-// meanwhile is what the calm line knows of the way to a second house. A whole egg is about older files.
-func meanwhile(calm status.Calm) (text string) {
-	if calm.Egg != status.WholeEgg {
-		text = calm.Text + " "
+// replicationStatusText is what the calm line knows of the way to a second house. A whole egg is about older files.
+func replicationStatusText(summary status.Summary) (text string) {
+	if summary.Safety != status.LevelSafe {
+		text = summary.Text + " "
 	}
-	if calm.Note != "" {
-		text += i18n.Ended(calm.Note) + " "
+	if summary.Note != "" {
+		text += i18n.EnsureFullStop(summary.Note) + " "
 	}
 	return text
 }
 
-func offer(q *page.Request, zips []space.Info, left int) string {
+func zipRemovalOffer(q *page.Request, zips []space.Info, skipped int) string {
 	var size int64
 	for _, zip := range zips {
 		size += zip.Size
 	}
-	text := q.Say("bring.zips", "n", len(zips), "bytes", q.Words.Bytes(size))
-	if left > 0 {
-		text += " " + q.Say("bring.zips.left")
+	text := q.Translate("bring.zips", "n", len(zips), "bytes", q.Translator.FormatBytes(size))
+	if skipped > 0 {
+		text += " " + q.Translate("bring.zips.left")
 	}
 	return text
 }
 
-// Whole is what the bar counts up to, in bytes.
-func (v view) Whole() int64 { return max(1, v.Tally.CameBytes+v.Tally.WaitBytes) }
+// TotalBytes is what the bar counts up to, in bytes.
+func (v jobView) TotalBytes() int64 { return max(1, v.Stats.ImportedBytes+v.Stats.PendingBytes) }

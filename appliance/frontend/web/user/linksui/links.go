@@ -25,206 +25,206 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// Doors are the beginnings of addresses at which the circle answers; each is empty where there is none.
-type Doors struct {
-	// World works from everywhere, Houses on the Wi-Fi of any house, Here on that of this one.
-	World, Houses, Here string
+// BaseURLs are the beginnings of addresses at which the circle answers; each is empty where there is none.
+type BaseURLs struct {
+	// Public works from everywhere, Houses on the Wi-Fi of any house, Here on that of this one.
+	Public, AnyHouse, ThisHouse string
 }
 
 // Pages are the pages; all fields are needed. They are safe for concurrent use.
 type Pages struct {
-	Links  *sharelink.Links
-	Albums album.Albums
-	Doors  func(*page.Request) Doors
-	// OldBoxes names those that must be updated first, each with whom to ask.
-	OldBoxes func(*page.Request) ([]string, error)
+	Links    *sharelink.Manager
+	Albums   album.Albums
+	BaseURLs func(*page.Request) BaseURLs
+	// OutdatedBoxes names those that must be updated first, each with whom to ask.
+	OutdatedBoxes func(*page.Request) ([]string, error)
 }
 
 // Routes lists what people who are logged in may open, and send.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
-		"GET /links":            p.handler((*view).list),
-		"GET /links/new":        p.handler((*view).newPage),
-		"POST /links/new":       p.handler((*view).make),
-		"GET /links/ask":        p.handler((*view).askPage),
-		"POST /links/ask":       p.handler((*view).ask),
-		"GET /links/{id}":       p.handler((*view).one),
-		"POST /links/{id}":      p.handler((*view).change),
-		"POST /links/{id}/end":  p.handler((*view).end),
-		"GET /links/{id}/cards": p.handler((*view).cards),
+		"GET /links":            p.handler((*request).handleList),
+		"GET /links/new":        p.handler((*request).handleCreatePage),
+		"POST /links/new":       p.handler((*request).handleCreate),
+		"GET /links/ask":        p.handler((*request).handlePhotoRequestPage),
+		"POST /links/ask":       p.handler((*request).handleCreatePhotoRequest),
+		"GET /links/{id}":       p.handler((*request).handleDetail),
+		"POST /links/{id}":      p.handler((*request).handleUpdate),
+		"POST /links/{id}/end":  p.handler((*request).handleRevoke),
+		"GET /links/{id}/cards": p.handler((*request).handlePrintCards),
 	}
 }
 
-// view is one request.
-type view struct {
+// request is one request.
+type request struct {
 	*Pages
 	*page.Request
 }
 
-func (p *Pages) handler(fn func(*view) error) page.Handler {
+func (p *Pages) handler(fn func(*request) error) page.Handler {
 	return func(q *page.Request) error {
-		err := fn(&view{p, q})
-		if errors.Is(err, sharelink.ErrEnded) {
-			q.Tell("/links", page.Note{Text: q.Say("links.gone")})
+		err := fn(&request{p, q})
+		if errors.Is(err, sharelink.ErrLinkGone) {
+			q.RedirectFlash("/links", page.Flash{Text: q.Translate("links.gone")})
 			return nil
 		}
 		return err
 	}
 }
 
-func (v *view) show(name, title string, f *page.Form, body any) error {
-	return v.Show(name, page.Page{Title: title, Tab: "home", Form: f, Body: body, Style: "links.css"})
+func (v *request) renderPage(name, title string, f *page.Form, body any) error {
+	return v.Render(name, page.Page{Title: title, ActiveTab: "home", Form: f, Body: body, ExtraStylesheet: "links.css"})
 }
 
-func urlOf(h sharelink.Hash) string { return "/links/" + hex.EncodeToString(h[:]) }
+func linkPageURL(h sharelink.KeyHash) string { return "/links/" + hex.EncodeToString(h[:]) }
 
-// hash is that of the address; zero for nonsense.
-func (v *view) hash() (h sharelink.Hash) {
+// linkHash is that of the address; zero for nonsense.
+func (v *request) linkHash() (h sharelink.KeyHash) {
 	if b, err := hex.DecodeString(v.R.PathValue("id")); err == nil && len(b) == len(h) {
 		copy(h[:], b)
 	}
 	return h
 }
 
-// line is a link as people read it.
-type line struct {
-	Title, URL string
-	Facts      []string
-	Open       bool
-	Ending     bool
+// linkSummary is a link as people read it.
+type linkSummary struct {
+	Title, URL        string
+	Details           []string
+	IsActive          bool
+	RevocationPending bool
 }
 
-// thingFor is how long all names of a page may take that have to come from other houses.
-const thingFor = 3 * time.Second
+// targetLookupTimeout is how long all names of a page may take that have to come from other houses.
+const targetLookupTimeout = 3 * time.Second
 
-func (v *view) line(ctx context.Context, k sharelink.Link) line {
-	thing, err := v.Links.Thing(ctx, k)
-	l := line{Title: collation.Shown(cmp.Or(thing.Name, k.Album, v.Say("links.something"))), URL: urlOf(k.Hash), Ending: k.Ending}
-	until := v.Words.LongDate(time.UnixMilli(k.Until).In(v.Now().Location()))
+func (v *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSummary {
+	target, err := v.Links.ResolveTarget(ctx, link)
+	l := linkSummary{Title: collation.DisplayName(cmp.Or(target.Name, link.AlbumTitle, v.Translate("links.something"))), URL: linkPageURL(link.Hash), RevocationPending: link.RevocationPending}
+	until := v.Translator.FormatLongDate(time.UnixMilli(link.ExpiresAt).In(v.Now().Location()))
 	switch {
-	case k.Ending:
-		l.Facts = []string{v.Say("links.ending")}
+	case link.RevocationPending:
+		l.Details = []string{v.Translate("links.ending")}
 		return l
-	case v.Links.Over(k):
-		l.Facts = []string{v.Say("links.over", "day", until)}
+	case v.Links.IsExpired(link):
+		l.Details = []string{v.Translate("links.over", "day", until)}
 	case errors.Is(err, space.ErrNotFound):
-		l.Facts = []string{v.Say("links.removed")}
-	case k.Until == 0:
-		l.Open, l.Facts = true, []string{v.Say("links.forever")}
+		l.Details = []string{v.Translate("links.removed")}
+	case link.ExpiresAt == 0:
+		l.IsActive, l.Details = true, []string{v.Translate("links.forever")}
 	default:
-		l.Open, l.Facts = true, []string{v.Say("links.until", "day", until)}
+		l.IsActive, l.Details = true, []string{v.Translate("links.until", "day", until)}
 	}
 	for _, fact := range []struct {
-		is  bool
-		key string
-	}{{k.Send, "links.takes"}, {len(k.Password) > 0, "links.locked"}, {k.Places, "links.placed"}, {k.By != v.Who.Account, "links.by"}} {
-		if fact.is {
-			l.Facts = append(l.Facts, v.Say(fact.key, "name", k.MakerName))
+		applies bool
+		key     string
+	}{{link.AllowUpload, "links.takes"}, {len(link.Password) > 0, "links.locked"}, {link.KeepGeotags, "links.placed"}, {link.CreatedBy != v.User.Account, "links.by"}} {
+		if fact.applies {
+			l.Details = append(l.Details, v.Translate(fact.key, "name", link.CreatorName))
 		}
 	}
 	return l
 }
 
-type listBody struct {
-	Lines []line
-	Rests bool
-	Doors Doors
+type linkListData struct {
+	Links     []linkSummary
+	Suspended bool
+	BaseURLs  BaseURLs
 }
 
-func (v *view) list() error {
-	all, err := v.Links.Of(v.Who.Account)
+func (v *request) handleList() error {
+	all, err := v.Links.ListForUser(v.User.Account)
 	if err != nil {
 		return err
 	}
-	b := listBody{Doors: v.Doors(v.Request), Rests: len(all) > 0 && v.Links.Rests(v.R.Context())}
-	ctx, end := context.WithTimeout(v.R.Context(), thingFor)
-	defer end()
-	for _, k := range all {
-		b.Lines = append(b.Lines, v.line(ctx, k))
+	b := linkListData{BaseURLs: v.BaseURLs(v.Request), Suspended: len(all) > 0 && v.Links.IsSuspended(v.R.Context())}
+	ctx, cancel := context.WithTimeout(v.R.Context(), targetLookupTimeout)
+	defer cancel()
+	for _, link := range all {
+		b.Links = append(b.Links, v.summarizeLink(ctx, link))
 	}
-	return v.show("links", v.Say("links.title"), nil, b)
+	return v.renderPage("links", v.Translate("links.title"), nil, b)
 }
 
-// oneBody is a link with its address.
-type oneBody struct {
-	line
-	Terms terms
-	Album string // the page of its album
-	Maker string
-	// Address is empty where this box cannot tell it.
-	Address string
-	QR      template.HTML
-	// Home: it opens on the Wi-Fi of the houses alone; Only names the house, if of one. Other is one more to try at House.
-	Home         bool
-	Only         string
-	Other, House string
-	Rests        bool
+// linkDetailData is a link with its address.
+type linkDetailData struct {
+	linkSummary
+	Settings    settingsFields
+	AlbumURL    string // the page of its album
+	CreatorName string
+	// ShareURL is empty where this box cannot tell it.
+	ShareURL string
+	QRCode   template.HTML
+	// LANOnly: it opens on the Wi-Fi of the houses alone; Only names the house, if of one. Other is one more to try at House.
+	LANOnly                bool
+	OnlyAtHouse            string
+	FallbackURL, HouseName string
+	Suspended              bool
 }
 
-func (v *view) describe() (b oneBody, err error) {
-	k, err := v.Links.Get(v.Who.Account, v.hash())
+func (v *request) loadLinkDetail() (b linkDetailData, err error) {
+	link, err := v.Links.Get(v.User.Account, v.linkHash())
 	if err != nil {
 		return b, err
 	}
-	ctx, end := context.WithTimeout(v.R.Context(), thingFor)
-	defer end()
-	b = oneBody{line: v.line(ctx, k), Terms: v.termsOf(k), Maker: k.MakerName, House: v.ThisBox().House, Rests: v.Links.Rests(v.R.Context())}
-	if k.Album != "" && k.Whole() {
-		b.Album = "/albums/" + k.SpaceName
+	ctx, cancel := context.WithTimeout(v.R.Context(), targetLookupTimeout)
+	defer cancel()
+	b = linkDetailData{linkSummary: v.summarizeLink(ctx, link), Settings: v.settingsFromLink(link), CreatorName: link.CreatorName, HouseName: v.LocalBoxNames().House, Suspended: v.Links.IsSuspended(v.R.Context())}
+	if link.AlbumTitle != "" && link.IsWholeSpace() {
+		b.AlbumURL = "/albums/" + link.SpaceName
 	}
-	key, known := v.Links.Key(k)
-	doors := v.Doors(v.Request)
-	if !known || !b.Open {
+	key, known := v.Links.URLKey(link)
+	baseURLs := v.BaseURLs(v.Request)
+	if !known || !b.IsActive {
 		return b, nil
 	}
-	b.Address, b.Home = cmp.Or(doors.World, doors.Houses, doors.Here, v.Here())+guestui.Prefix+key, doors.World == ""
+	b.ShareURL, b.LANOnly = cmp.Or(baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse, v.BaseURL())+guestui.PathPrefix+key, baseURLs.Public == ""
 	switch {
-	case !b.Home:
-	case doors.Houses == "":
-		b.Only = b.House
-	case doors.Here != "":
-		b.Other = doors.Here + guestui.Prefix + key
+	case !b.LANOnly:
+	case baseURLs.AnyHouse == "":
+		b.OnlyAtHouse = b.HouseName
+	case baseURLs.ThisHouse != "":
+		b.FallbackURL = baseURLs.ThisHouse + guestui.PathPrefix + key
 	}
-	code, err := qr.Draw(b.Address)
+	code, err := qr.Encode(b.ShareURL)
 	if err == nil {
-		b.QR = template.HTML(code.SVG())
+		b.QRCode = template.HTML(code.SVG())
 	}
 	return b, err
 }
 
-func (v *view) one() error { return v.onePage(v.NewForm()) }
+func (v *request) handleDetail() error { return v.renderDetail(v.NewForm()) }
 
-func (v *view) onePage(f *page.Form) error {
-	b, err := v.describe()
+func (v *request) renderDetail(f *page.Form) error {
+	b, err := v.loadLinkDetail()
 	if err != nil {
 		return err
 	}
-	b.Terms.Form = f
-	return v.show("link", b.Title, f, b)
+	b.Settings.Form = f
+	return v.renderPage("link", b.Title, f, b)
 }
 
-// cards is a sheet to print and cut into four.
-func (v *view) cards() error {
-	b, err := v.describe()
+// handlePrintCards is a sheet to print and cut into four.
+func (v *request) handlePrintCards() error {
+	b, err := v.loadLinkDetail()
 	if err != nil {
 		return err
 	}
-	if b.Address == "" {
+	if b.ShareURL == "" {
 		v.Redirect(b.URL)
 		return nil
 	}
-	return v.show("link-cards", v.Say("links.cards"), nil, b)
+	return v.renderPage("link-cards", v.Translate("links.cards"), nil, b)
 }
 
-func (v *view) end() error {
-	everywhere, err := v.Links.End(v.R.Context(), v.Who.Account, v.hash())
+func (v *request) handleRevoke() error {
+	everywhere, err := v.Links.Revoke(v.R.Context(), v.User.Account, v.linkHash())
 	if err != nil {
 		return err
 	}
-	n := page.Note{Text: v.Say("links.ended"), Lines: []string{v.Say("links.ended.text")}}
+	n := page.Flash{Text: v.Translate("links.ended"), Details: []string{v.Translate("links.ended.text")}}
 	if !everywhere {
-		n = page.Note{Bad: true, Text: v.Say("links.ended.here"), Lines: []string{v.Say("links.ended.here.text")}}
+		n = page.Flash{IsError: true, Text: v.Translate("links.ended.here"), Details: []string{v.Translate("links.ended.here.text")}}
 	}
-	v.Tell("/links", n)
+	v.RedirectFlash("/links", n)
 	return nil
 }

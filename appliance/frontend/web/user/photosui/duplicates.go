@@ -7,68 +7,68 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// maxExtra bounds the copies on one page.
-const maxExtra = 200
+// maxDuplicatesShown bounds the copies on one page.
+const maxDuplicatesShown = 200
 
-// twinsBody is the photos that lie in more than one place.
-type twinsBody struct {
-	Count  int
-	Groups []twins
-	More   bool // than are shown
+// duplicatesData is the photos that lie in more than one place.
+type duplicatesData struct {
+	GroupCount int
+	Groups     []duplicateGroup
+	Truncated  bool // than are shown
 }
 
-// twins is one photo and its copies.
-type twins struct {
-	Shot
-	Stays string
-	Extra []extra
+// duplicateGroup is one photo and its copies.
+type duplicateGroup struct {
+	Tile
+	KeptPath   string
+	Duplicates []duplicateFile
 }
 
-type extra struct{ Path, Shown string }
+type duplicateFile struct{ Path, DisplayPath string }
 
-func (v *view) duplicates() error {
-	o, err := v.order()
+func (v *request) handleDuplicates() error {
+	o, err := v.loadTimeline()
 	if err != nil {
 		return err
 	}
 	groups, _ := o.Duplicates()
-	b, room := twinsBody{Count: len(groups)}, maxExtra
+	b, remaining := duplicatesData{GroupCount: len(groups)}, maxDuplicatesShown
 	for _, g := range groups {
-		shown := min(room, len(g.Paths)-1)
-		if b.More = b.More || shown < len(g.Paths)-1; shown == 0 {
+		shown := min(remaining, len(g.Paths)-1)
+		if b.Truncated = b.Truncated || shown < len(g.Paths)-1; shown == 0 {
 			break
 		}
-		i, _ := o.Index(g.Paths[0]) // it has each of its groups
+		i, _ := o.IndexOf(g.Paths[0]) // it has each of its groups
 		ph := o.At(i)
-		t := twins{Shot: v.shot(ph, v.Words.LongDate(ph.Taken)), Stays: v.shownPath(g.Paths[0])}
+		t := duplicateGroup{Tile: v.newTile(ph, v.Translator.FormatLongDate(ph.Taken)), KeptPath: v.displayPath(g.Paths[0])}
 		for _, path := range g.Paths[1 : 1+shown] {
-			t.Extra = append(t.Extra, extra{path, v.shownPath(path)})
+			t.Duplicates = append(t.Duplicates, duplicateFile{path, v.displayPath(path)})
 		}
-		b.Groups, room = append(b.Groups, t), room-shown
+		b.Groups, remaining = append(b.Groups, t), remaining-shown
 	}
-	return v.Show("duplicates", page.Page{Title: v.Say("twins.title"), Tab: "home", Body: b, Style: "gallery.css"})
+	return v.Render("duplicates", page.Page{Title: v.Translate("twins.title"), ActiveTab: "home", Body: b, ExtraStylesheet: "gallery.css"})
 }
 
-// removeExtra removes those of the paths that are extra copies now, whatever they were when
+// removeDuplicates removes those of the paths that are extra copies now, whatever they were when
 // the page was shown: one of each stays, and has the heart that a copy had.
-func (v *view) removeExtra(o *photos.Order, paths []string, back string) error {
-	var extras []string
+func (v *request) removeDuplicates(o *photos.Timeline, paths []string, back string) error {
+	var redundant []string
 	groups, _ := o.Duplicates()
 	for _, g := range groups {
 		for _, path := range g.Paths[1:] {
 			if !slices.Contains(paths, path) {
 				continue
 			}
-			if i, ok := o.Index(path); ok && o.At(i).Favourite && slices.Contains(o.Starred(path), path) {
+			if i, ok := o.IndexOf(path); ok && o.At(i).Favourite && slices.Contains(o.FavouritePaths(path), path) {
 				if err := v.Library.SetFavourite(v.R.Context(), v.fs, g.Paths[0], true); err != nil {
 					return err
 				}
 			}
-			extras = append(extras, path)
+			redundant = append(redundant, path)
 		}
 	}
-	var r removal
-	r.all(v, extras)
-	v.Tell(back, r.note(v, v.Say("twins.removed", "n", len(r.nodes)), len(r.nodes), back))
+	var r removalResult
+	r.removeFiles(v, redundant)
+	v.RedirectFlash(back, r.flashMessage(v, v.Translate("twins.removed", "n", len(r.removedNodes)), len(r.removedNodes), back))
 	return nil
 }

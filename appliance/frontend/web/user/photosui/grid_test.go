@@ -16,88 +16,88 @@ import (
 	"redhen/appliance/media/phototest"
 )
 
-func TestWithoutPhotosThereIsOneThingToDo(t *testing.T) {
-	_, b := ada(t)
+func TestGrid_EmptyLibraryOffersOnlyUpload(t *testing.T) {
+	_, b := newTestEnv(t)
 	body, _ := b.get("/photos")
-	has(t, body, "No photos yet", "Add photos")
+	assertContains(t, body, "No photos yet", "Add photos")
 	if n := strings.Count(body, `type="file"`); n != 1 || strings.Contains(body, `type="search"`) {
 		t.Errorf("%d forms to add photos, or one to search none", n)
 	}
 }
 
 // Rule: who turns pages sees each photo once, whatever comes and goes meanwhile.
-func TestPagesStayRightWhilePhotosComeAndGo(t *testing.T) {
-	w, b := ada(t)
-	all := w.fill(410)
+func TestGrid_PaginationSurvivesAddsAndRemovals(t *testing.T) {
+	w, b := newTestEnv(t)
+	all := w.addPhotos(410)
 	body, _ := b.get("/photos")
-	if diff := cmp.Diff(all[:200], shown(body)); diff != "" || linked(body, `rel="prev"`) != "" {
+	if diff := cmp.Diff(all[:200], gridPaths(body)); diff != "" || linkTarget(body, `rel="prev"`) != "" {
 		t.Fatalf("the first page: %s", diff)
 	}
-	w.put("/new.jpg", shot(1, "2026-03-01"))
-	if _, err := w.fs().Remove(t.Context(), all[200], space.WriteOptions{}); err != nil {
+	w.writeFile("/new.jpg", testJPEG(1, "2026-03-01"))
+	if _, err := w.adaFS().Remove(t.Context(), all[200], space.WriteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	second, _ := b.get(linked(body, `rel="next"`))
-	last, _ := b.get(linked(second, `rel="next"`))
-	if diff := cmp.Diff(all[201:], append(shown(second), shown(last)...)); diff != "" || linked(last, `rel="next"`) != "" {
+	second, _ := b.get(linkTarget(body, `rel="next"`))
+	last, _ := b.get(linkTarget(second, `rel="next"`))
+	if diff := cmp.Diff(all[201:], append(gridPaths(second), gridPaths(last)...)); diff != "" || linkTarget(last, `rel="next"`) != "" {
 		t.Errorf("the older pages: %s", diff)
 	}
-	if body, _ = b.get(linked(second, `rel="prev"`)); !slices.Equal(shown(body), all[:200]) {
-		t.Errorf("the newer page begins with %s", shown(body)[0])
+	if body, _ = b.get(linkTarget(second, `rel="prev"`)); !slices.Equal(gridPaths(body), all[:200]) {
+		t.Errorf("the newer page begins with %s", gridPaths(body)[0])
 	}
 	for address, first := range map[string]string{
 		"?to=2025": all[0], "?to=2025-11": "/Photos/2025/11/IMG_20251130_210000.jpg", "?at=" + all[300]: all[199],
 		"?to=1900": all[210], "?from=nonsense": "/new.jpg", "?at=/gone.jpg": "/new.jpg",
 	} {
-		if body, _ = b.get("/photos" + address); shown(body)[0] != first {
-			t.Errorf("%s begins with %s, want %s", address, shown(body)[0], first)
+		if body, _ = b.get("/photos" + address); gridPaths(body)[0] != first {
+			t.Errorf("%s begins with %s, want %s", address, gridPaths(body)[0], first)
 		}
 	}
 	body, _ = b.get("/photos?to=2025")
-	has(t, body, `<a href="/photos?to=2025-11">November</a>`, "<h2>December <span>2025</span></h2>")
+	assertContains(t, body, `<a href="/photos?to=2025-11">November</a>`, "<h2>December <span>2025</span></h2>")
 }
 
-func TestACursorPartsPhotosOfOneSecond(t *testing.T) {
-	w, _ := ada(t)
+func TestCursor_DistinguishesPhotosOfSameSecond(t *testing.T) {
+	w, _ := newTestEnv(t)
 	for i, path := range []string{"/a/1.jpg", "/b/1.jpg", "/a/2.jpg", "/1.jpg", "/a/b/0.jpg"} {
-		w.put(path, shot(i, "2024-07-13"))
+		w.writeFile(path, testJPEG(i, "2024-07-13"))
 	}
-	o, err := w.pages.Library.Order(t.Context(), w.fs())
+	o, err := w.pages.Library.LoadTimeline(t.Context(), w.adaFS())
 	if err != nil || o.Len() != 5 {
 		t.Fatal(err)
 	}
 	for i := range o.Len() {
-		if got := seek(o, cursorOf(o.At(i))); got != i {
-			t.Errorf("%s leads to %d, want %d", cursorOf(o.At(i)), got, i)
+		if got := seekCursor(o, photoCursor(o.At(i))); got != i {
+			t.Errorf("%s leads to %d, want %d", photoCursor(o.At(i)), got, i)
 		}
 	}
 }
 
-func TestSearch(t *testing.T) {
-	w, b := ada(t)
-	w.put("/Ostsee/a.jpg", shot(1, "2024-07-13"))
-	w.put("/Aunt May/IMG_2019.jpg", shot(2, "2023-07-01"))
-	w.put("/Ostsee/wave.mp4", phototest.Film{When: time.Date(2024, 3, 9, 12, 0, 0, 0, time.UTC), Length: time.Minute}.MP4())
-	b.post("/photo/ada/Ostsee/a.jpg", "what", "like", "on", "yes")
+func TestSearch_MatchesDatesKeywordsAndPaths(t *testing.T) {
+	w, b := newTestEnv(t)
+	w.writeFile("/Ostsee/a.jpg", testJPEG(1, "2024-07-13"))
+	w.writeFile("/Aunt May/IMG_2019.jpg", testJPEG(2, "2023-07-01"))
+	w.writeFile("/Ostsee/wave.mp4", phototest.Video{TakenAt: time.Date(2024, 3, 9, 12, 0, 0, 0, time.UTC), Duration: time.Minute}.MP4())
+	b.postForm("/photo/ada/Ostsee/a.jpg", "what", "like", "on", "yes")
 	a, aunt, wave := "/Ostsee/a.jpg", "/Aunt May/IMG_2019.jpg", "/Ostsee/wave.mp4"
 	for query, want := range map[string][]string{
 		"july 2024": {a}, "Juli 2024": {a}, "2024-07": {a}, "jul": {a, aunt}, "MÄRZ": {wave}, "2024": {a, wave}, "ostsee": {a, wave},
 		"films": {wave}, "Filme Ostsee": {wave}, "favourites": {a}, "Favoriten 2023": nil, "aunt may": {aunt}, "2019": {aunt}, "hens": nil,
 	} {
-		if body, _ := b.get("/photos?q=" + url.QueryEscape(query)); !slices.Equal(shown(body), want) {
-			t.Errorf("%q finds %q, want %q", query, shown(body), want)
+		if body, _ := b.get("/photos?q=" + url.QueryEscape(query)); !slices.Equal(gridPaths(body), want) {
+			t.Errorf("%q finds %q, want %q", query, gridPaths(body), want)
 		}
 	}
 	body, _ := b.get("/photo/ada/Ostsee/a.jpg?q=july")
-	if got := linked(body, `rel="next"`); got != "/photo/ada/Aunt%20May/IMG_2019.jpg?q=july" {
+	if got := linkTarget(body, `rel="next"`); got != "/photo/ada/Aunt%20May/IMG_2019.jpg?q=july" {
 		t.Errorf("the next of those that were found is %s", got)
 	}
 }
 
 func FuzzAddresses(f *testing.F) {
-	w, _ := ada(f)
-	w.fill(5)
-	all, err := w.pages.Library.Order(f.Context(), w.fs())
+	w, _ := newTestEnv(f)
+	w.addPhotos(5)
+	all, err := w.pages.Library.LoadTimeline(f.Context(), w.adaFS())
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -105,69 +105,69 @@ func FuzzAddresses(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, address string) {
-		asked, _ := url.ParseQuery(address)
-		o, _ := search(all, searched(asked.Get("q")))
-		if i := begin(o, asked); i < 0 || i > 0 && i >= o.Len() {
+		params, _ := url.ParseQuery(address)
+		o, _ := searchTimeline(all, normalizeQuery(params.Get("q")))
+		if i := pageOffset(o, params); i < 0 || i > 0 && i >= o.Len() {
 			t.Errorf("the page begins at %d of %d", i, o.Len())
 		}
 	})
 }
 
-func TestShapesAreTamed(t *testing.T) {
+func TestAspectClass_RoundsAndClampsRatios(t *testing.T) {
 	for size, want := range map[[2]int]string{{4032, 3024}: "r133", {3024, 4032}: "r75", {1920, 1080}: "r178", {6000, 4000}: "r150", {16000, 900}: "r260", {1, 5000}: "r56", {}: "r133"} {
-		if got := shapeOf(size[0], size[1]); got != want {
+		if got := nearestAspectClass(size[0], size[1]); got != want {
 			t.Errorf("%v: %s, want %s", size, got, want)
 		}
 	}
 }
 
-func TestAGlance(t *testing.T) {
-	w, _ := ada(t)
+func TestLoadSummary_ReturnsNewestAndPastYears(t *testing.T) {
+	w, _ := newTestEnv(t)
 	w.site.Now = func() time.Time { return time.Date(2026, 7, 14, 9, 0, 0, 0, time.UTC) }
 	for i, day := range []string{"2026-07-01", "2026-06-01", "2024-07-13"} {
-		w.put("/"+day+".jpg", shot(i, day))
+		w.writeFile("/"+day+".jpg", testJPEG(i, day))
 	}
-	q := w.site.Request(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
-	q.Who = account.Session{Account: idOf("ada"), Name: "ada"}
-	g, err := w.pages.Glance(q, 2, 5)
-	if err != nil || g.Count != 3 || len(g.Months) != 2 || len(g.Week) != 1 {
+	q := w.site.NewRequest(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
+	q.User = account.Session{Account: accountIDFor("ada"), LoginName: "ada"}
+	g, err := w.pages.LoadSummary(q, 2, 5)
+	if err != nil || g.Count != 3 || len(g.Months) != 2 || len(g.ThisWeekInPastYears) != 1 {
 		t.Fatalf("%+v, %v", g, err)
 	}
-	strip, err := q.Part("photos", "photo-strip", g.Week)
+	strip, err := q.RenderFragment("photos", "photo-strip", g.ThisWeekInPastYears)
 	if err != nil {
 		t.Fatal(err)
 	}
-	has(t, strip, `href="/photo/ada/2024-07-13.jpg"`, `<span class="caption">2024</span>`)
+	assertContains(t, strip, `href="/photo/ada/2024-07-13.jpg"`, `<span class="caption">2024</span>`)
 }
 
 // BenchmarkGrid is what a box needs for one page of 50,000 photos that are in order.
 func BenchmarkGrid(b *testing.B) {
-	w, person := ada(b)
-	w.fill(50_000)
-	o, err := w.pages.Library.Order(b.Context(), w.fs())
+	w, client := newTestEnv(b)
+	w.addPhotos(50_000)
+	o, err := w.pages.Library.LoadTimeline(b.Context(), w.adaFS())
 	if err != nil {
 		b.Fatal(err)
 	}
 	for _, c := range [][2]string{
-		{"page1", "/photos"}, {"page100", "/photos?from=" + cursorOf(o.At(99*onPage))},
-		{"photo", "/photo/ada" + o.At(99*onPage).Path}, {"month", "/photos?q=july+2024"}, {"name", "/photos?q=img_2019"},
+		{"page1", "/photos"}, {"page100", "/photos?from=" + photoCursor(o.At(99*pageSize))},
+		{"photo", "/photo/ada" + o.At(99*pageSize).Path}, {"month", "/photos?q=july+2024"}, {"name", "/photos?q=img_2019"},
 	} {
 		b.Run(c[0], func(b *testing.B) {
-			size, before := 0, worked(b)
+			size, before := 0, processCPUTime(b)
 			for b.Loop() {
-				body, code := person.get(c[1])
+				body, code := client.get(c[1])
 				if size = len(body); code != 200 {
 					b.Fatal(code)
 				}
 			}
 			b.ReportMetric(float64(size), "bytes")
-			b.ReportMetric((worked(b)-before).Seconds()*1000/float64(b.N), "cpu-ms")
+			b.ReportMetric((processCPUTime(b)-before).Seconds()*1000/float64(b.N), "cpu-ms")
 		})
 	}
 }
 
-// worked is the time that processors have spent on this process, whatever else the machine does.
-func worked(b *testing.B) time.Duration {
+// processCPUTime is the time that processors have spent on this process, whatever else the machine does.
+func processCPUTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		b.Fatal(err)

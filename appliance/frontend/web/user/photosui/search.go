@@ -11,56 +11,56 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// maxWords bounds a search.
-const maxWords = 12
+// maxQueryWords bounds a search.
+const maxQueryWords = 12
 
-// searched is what counts of what somebody typed.
-func searched(typed string) string {
-	list := strings.Fields(typed)
-	return strings.Join(list[:min(len(list), maxWords)], " ")
+// normalizeQuery is what counts of what somebody typed.
+func normalizeQuery(input string) string {
+	list := strings.Fields(input)
+	return strings.Join(list[:min(len(list), maxQueryWords)], " ")
 }
 
-// search returns what a query finds. Where its words find nothing by what they mean, they are
+// searchTimeline returns what a query finds. Where its words find nothing by what they mean, they are
 // parts of names: a folder may be called "Aunt May", and a photo "IMG_2019".
-func search(all *photos.Order, query string) (*photos.Order, photos.Filter) {
-	f := filterOf(query)
+func searchTimeline(all *photos.Timeline, query string) (*photos.Timeline, photos.Filter) {
+	f := parseFilter(query)
 	found := all.Where(f)
-	if plain := (photos.Filter{Words: query}); found.Len() == 0 && f != plain && !f.Favourites && !f.Films {
-		return all.Where(plain), plain
+	if textOnly := (photos.Filter{SearchText: query}); found.Len() == 0 && f != textOnly && !f.OnlyFavourites && !f.OnlyVideos {
+		return all.Where(textOnly), textOnly
 	}
 	return found, f
 }
 
-// filterOf reads a query in any language that the pages speak: "july 2024", "2024-07", "Filme Ostsee".
-func filterOf(query string) (f photos.Filter) {
+// parseFilter reads a query in any language that the pages speak: "july 2024", "2024-07", "Filme Ostsee".
+func parseFilter(query string) (f photos.Filter) {
 	var rest []string
 	for word := range strings.FieldsSeq(query) {
-		if !narrow(&f, strings.ToLower(strings.TrimRight(word, ".,"))) {
+		if !applyKeyword(&f, strings.ToLower(strings.TrimRight(word, ".,"))) {
 			rest = append(rest, word)
 		}
 	}
-	f.Words = strings.Join(rest, " ")
+	f.SearchText = strings.Join(rest, " ")
 	return f
 }
 
-// narrow adds what a word means to a filter; false when it means nothing more.
-func narrow(f *photos.Filter, word string) bool {
-	if t, err := time.Parse("2006-01", word); err == nil && f.Year == 0 && f.Month == 0 && likely(t.Year()) {
+// applyKeyword adds what a word means to a filter; false when it means nothing more.
+func applyKeyword(f *photos.Filter, word string) bool {
+	if t, err := time.Parse("2006-01", word); err == nil && f.Year == 0 && f.Month == 0 && isPlausibleYear(t.Year()) {
 		f.Year, f.Month = t.Year(), t.Month()
 		return true
 	}
-	if year, err := strconv.Atoi(word); err == nil && f.Year == 0 && likely(year) {
+	if year, err := strconv.Atoi(word); err == nil && f.Year == 0 && isPlausibleYear(year) {
 		f.Year = year
 		return true
 	}
-	for _, w := range i18n.All() {
-		switch month := monthOf(w, word); {
+	for _, w := range i18n.Languages() {
+		switch month := parseMonthName(w, word); {
 		case month != 0 && f.Month == 0:
 			f.Month = month
-		case slices.Contains(strings.Split(w.Say("photos.words.favourites"), ", "), word):
-			f.Favourites = true
-		case slices.Contains(strings.Split(w.Say("photos.words.films"), ", "), word):
-			f.Films = true
+		case slices.Contains(strings.Split(w.Translate("photos.words.favourites"), ", "), word):
+			f.OnlyFavourites = true
+		case slices.Contains(strings.Split(w.Translate("photos.words.films"), ", "), word):
+			f.OnlyVideos = true
 		default:
 			continue
 		}
@@ -69,10 +69,10 @@ func narrow(f *photos.Filter, word string) bool {
 	return false
 }
 
-// monthOf returns the month of a name, long or short; zero for none.
-func monthOf(w *i18n.Words, word string) time.Month {
+// parseMonthName returns the month of a name, long or short; zero for none.
+func parseMonthName(w *i18n.Translator, word string) time.Month {
 	for m := 1; m <= 12; m++ {
-		long, short := w.Say(fmt.Sprint("month.long.", m)), strings.TrimSuffix(w.Say(fmt.Sprint("month.", m)), ".")
+		long, short := w.Translate(fmt.Sprint("month.long.", m)), strings.TrimSuffix(w.Translate(fmt.Sprint("month.", m)), ".")
 		if strings.EqualFold(word, long) || strings.EqualFold(word, short) {
 			return time.Month(m)
 		}
@@ -80,5 +80,5 @@ func monthOf(w *i18n.Words, word string) time.Month {
 	return 0
 }
 
-// likely reports whether a photo can be of a year: the first one is of 1826.
-func likely(year int) bool { return year >= 1826 && year < 2100 }
+// isPlausibleYear reports whether a photo can be of a year: the first one is of 1826.
+func isPlausibleYear(year int) bool { return year >= 1826 && year < 2100 }

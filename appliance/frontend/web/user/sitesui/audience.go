@@ -13,137 +13,137 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// audience is one as forms call it, and the keys of its words: as a choice, what that means, and as a fact.
-type audience struct{ value, head, text, now string }
+// audienceInfo is one as forms call it, and the keys of its words: as a choice, what that means, and as a fact.
+type audienceInfo struct{ formValue, labelKey, descriptionKey, statusKey string }
 
-// audiences are by their numbers.
-func audiences() []audience {
-	return []audience{
-		circlestate.ForMembers:   {"makers", "sites.for.makers", "sites.for.makers.text", "sites.for.makers.now"},
-		circlestate.ForCircle:    {"circle", "sites.for.circle", "sites.for.circle.text", "sites.for.circle.now"},
-		circlestate.ForLinks:     {"link", "sites.for.link", "sites.for.link.text", "sites.for.link.now"},
-		circlestate.ForEverybody: {"all", "sites.for.all", "sites.for.all.text", "sites.for.all.now"},
+// audienceInfos are by their numbers.
+func audienceInfos() []audienceInfo {
+	return []audienceInfo{
+		circlestate.AudienceMembers:     {"makers", "sites.for.makers", "sites.for.makers.text", "sites.for.makers.now"},
+		circlestate.AudienceCircle:      {"circle", "sites.for.circle", "sites.for.circle.text", "sites.for.circle.now"},
+		circlestate.AudienceLinkHolders: {"link", "sites.for.link", "sites.for.link.text", "sites.for.link.now"},
+		circlestate.AudiencePublic:      {"all", "sites.for.all", "sites.for.all.text", "sites.for.all.now"},
 	}
 }
 
-// nameless is there while nobody outside the houses can reach the circle.
-type nameless struct{ Keeper bool }
+// noDomainNotice is there while nobody outside the houses can reach the circle.
+type noDomainNotice struct{ IsKeeper bool }
 
-func (q *inside) nameless() *nameless {
-	if q.Doors(q.Request).World != "" || len(q.Hosts.Of(q.site)) > 0 {
+func (q *siteRequest) missingDomainNotice() *noDomainNotice {
+	if q.BaseURLs(q.Request).Public != "" || len(q.Hosts.HostsForSite(q.site)) > 0 {
 		return nil
 	}
-	return &nameless{q.IsKeeper()}
+	return &noDomainNotice{q.IsKeeper()}
 }
 
-// address is one of a site, and where it opens.
-type address struct {
-	Where, URL string
-	hint       string // where it opens, unless that is everywhere
+// siteAddress is one of a site, and where it opens.
+type siteAddress struct {
+	Label, URL string
+	reachHint  string // where it opens, unless that is everywhere
 }
 
-// addresses returns those that a maker hands on, the best first: with the link's key while the site is for who has that.
-func (q *inside) addresses() (list []address) {
-	doors, house, key := q.Doors(q.Request), q.ThisBox().House, q.key()
-	for _, a := range q.Gate.Addresses(q.R, q.site, doors.World, doors.Houses, doors.Here) {
-		one := address{q.Say("door.house", "house", house), a.With(key), q.Say("sites.only", "house", house)}
+// shareableAddresses returns those that a maker hands on, the best first: with the link's key while the site is for who has that.
+func (q *siteRequest) shareableAddresses() (list []siteAddress) {
+	baseURLs, house, key := q.BaseURLs(q.Request), q.LocalBoxNames().House, q.linkKey()
+	for _, a := range q.Gate.SiteURLs(q.R, q.site, baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse) {
+		addr := siteAddress{q.Translate("door.house", "house", house), a.WithLinkKey(key), q.Translate("sites.only", "house", house)}
 		switch {
 		case strings.HasPrefix(a.URL, "https:"):
-			one.Where, one.hint = q.Say("door.world"), ""
-		case doors.Houses != "" && strings.HasPrefix(a.URL, doors.Houses+"/"):
-			one.Where, one.hint = q.Say("sites.door.houses"), q.Say("sites.houses")
+			addr.Label, addr.reachHint = q.Translate("door.world"), ""
+		case baseURLs.AnyHouse != "" && strings.HasPrefix(a.URL, baseURLs.AnyHouse+"/"):
+			addr.Label, addr.reachHint = q.Translate("sites.door.houses"), q.Translate("sites.houses")
 		}
-		list = append(list, one)
+		list = append(list, addr)
 	}
 	return list
 }
 
-// key is that of the site's link; empty when it has none, or is not for whoever has that.
-func (q *inside) key() string {
-	if q.site.Audience != circlestate.ForLinks {
+// linkKey is that of the site's link; empty when it has none, or is not for whoever has that.
+func (q *siteRequest) linkKey() string {
+	if q.site.Audience != circlestate.AudienceLinkHolders {
 		return ""
 	}
-	key, _ := q.Gate.Key(q.Who.Account, q.site) // then the page offers another
+	key, _ := q.Gate.LinkKey(q.User.Account, q.site) // then the page offers another
 	return key
 }
 
-// qrOf draws an address. One that is too long for that gets no picture.
-func qrOf(url string) template.HTML {
-	code, err := qr.Draw(url)
+// qrCodeSVG draws an address. One that is too long for that gets no picture.
+func qrCodeSVG(url string) template.HTML {
+	code, err := qr.Encode(url)
 	if err != nil {
 		return ""
 	}
 	return template.HTML(code.SVG())
 }
 
-// whoBody asks who sees a site.
-type whoBody struct {
-	about
-	Audiences    []choice
-	Nameless     *nameless
-	ByLink       bool
-	Link, LinkID string
-	Hint         string
-	QR           template.HTML
+// audiencePageData asks who sees a site.
+type audiencePageData struct {
+	siteHeader
+	Audiences                []audienceOption
+	NoDomainNotice           *noDomainNotice
+	IsLinkOnly               bool
+	LinkURL, LinkFingerprint string
+	ReachHint                string
+	QRCode                   template.HTML
 }
 
-type choice struct {
-	Value, Head, Text string
-	On                bool
+type audienceOption struct {
+	Value, Label, Description string
+	Selected                  bool
 }
 
-func (q *inside) whoPage() error {
-	b := whoBody{about: q.about(), Nameless: q.nameless(), ByLink: q.site.Audience == circlestate.ForLinks, LinkID: idOf(q.key())}
-	for i, a := range audiences() {
-		b.Audiences = append(b.Audiences, choice{a.value, q.Say(a.head), q.Say(a.text), circlestate.Audience(i) == q.site.Audience})
+func (q *siteRequest) handleAudiencePage() error {
+	b := audiencePageData{siteHeader: q.newSiteHeader(), NoDomainNotice: q.missingDomainNotice(), IsLinkOnly: q.site.Audience == circlestate.AudienceLinkHolders, LinkFingerprint: fingerprint(q.linkKey())}
+	for i, a := range audienceInfos() {
+		b.Audiences = append(b.Audiences, audienceOption{a.formValue, q.Translate(a.labelKey), q.Translate(a.descriptionKey), circlestate.Audience(i) == q.site.Audience})
 	}
-	if q.key() != "" {
-		best := q.addresses()[0]
-		b.Link, b.Hint, b.QR = best.URL, best.hint, qrOf(best.URL)
+	if q.linkKey() != "" {
+		best := q.shareableAddresses()[0]
+		b.LinkURL, b.ReachHint, b.QRCode = best.URL, best.reachHint, qrCodeSVG(best.URL)
 	}
-	return q.show("site-who", q.Say("show.who"), nil, b)
+	return q.renderSitePage("site-who", q.Translate("show.who"), nil, b)
 }
 
-// idOf stands for a text in a form, and does not tell it.
-func idOf(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
+// fingerprint stands for a text in a form, and does not tell it.
+func fingerprint(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
 
-// showTo says who sees the site.
-func (q *inside) showTo() error {
-	f, err := q.Form()
+// handleSetAudience says who sees the site.
+func (q *siteRequest) handleSetAudience() error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(audiences(), func(a audience) bool { return a.value == f.Get("for") })
+	i := slices.IndexFunc(audienceInfos(), func(a audienceInfo) bool { return a.formValue == f.Get("for") })
 	if i < 0 {
 		return space.ErrNotFound
 	}
-	ctx, here, next := q.R.Context(), q.home()+"/who", q.home()
-	to, n := circlestate.Audience(i), page.Note{Text: q.Say(audiences()[i].now)}
-	if err = q.Sites.Ready(); err == nil && to == circlestate.ForLinks {
-		_, err = q.Gate.MakeKey(ctx, q.Who.Account, q.site)
-		next = here
+	ctx, pageURL, next := q.R.Context(), q.overviewURL()+"/who", q.overviewURL()
+	to, n := circlestate.Audience(i), page.Flash{Text: q.Translate(audienceInfos()[i].statusKey)}
+	if err = q.Sites.CheckCanCommit(); err == nil && to == circlestate.AudienceLinkHolders {
+		_, err = q.Gate.EnsureLinkKey(ctx, q.User.Account, q.site)
+		next = pageURL
 	}
 	if err == nil {
-		err = q.Sites.ShowTo(ctx, q.Who.Account, q.site.Name, to)
+		err = q.Sites.SetAudience(ctx, q.User.Account, q.site.Name, to)
 	}
-	if to == circlestate.ForEverybody && to != q.site.Audience {
-		n.UndoBy(here, q.Say("undo"), "for", audiences()[q.site.Audience].value)
+	if to == circlestate.AudiencePublic && to != q.site.Audience {
+		n.SetUndo(pageURL, q.Translate("undo"), "for", audienceInfos()[q.site.Audience].formValue)
 	}
-	return q.done(err, here, next, n)
+	return q.redirectWithResult(err, pageURL, next, n)
 }
 
-// anotherLink ends the link that the page has shown, and makes a new one.
-func (q *inside) anotherLink() error {
-	f, err := q.Form()
+// handleRotateLink ends the link that the page has shown, and makes a new one.
+func (q *siteRequest) handleRotateLink() error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	ctx, here := q.R.Context(), q.home()+"/who"
-	if err = q.Sites.Ready(); err == nil && f.Get("seen") == idOf(q.key()) {
-		_, err = q.Gate.EndKey(ctx, q.Who.Account, q.site)
+	ctx, pageURL := q.R.Context(), q.overviewURL()+"/who"
+	if err = q.Sites.CheckCanCommit(); err == nil && f.Get("seen") == fingerprint(q.linkKey()) {
+		_, err = q.Gate.RevokeLinkKey(ctx, q.User.Account, q.site)
 	}
 	if err == nil {
-		_, err = q.Gate.MakeKey(ctx, q.Who.Account, q.site)
+		_, err = q.Gate.EnsureLinkKey(ctx, q.User.Account, q.site)
 	}
-	return q.done(err, here, here, page.Note{Text: q.Say("sites.link.anew.done")})
+	return q.redirectWithResult(err, pageURL, pageURL, page.Flash{Text: q.Translate("sites.link.anew.done")})
 }

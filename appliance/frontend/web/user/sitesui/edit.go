@@ -18,217 +18,217 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxSlug bounds the part of a page's address that follows from its heading, in bytes.
-const maxSlug = 48
+// maxSlugBytes bounds the part of a page's address that follows from its heading, in bytes.
+const maxSlugBytes = 48
 
-// editBody is one file as text.
-type editBody struct {
-	about
-	Page, Post, Text string
-	// Base stands for the text that the maker began with; it is empty for a page that was not there.
-	Base string
-	// Key is that under which a browser keeps what is typed, and Saved one that it may forget.
-	Key, Saved         string
-	Markdown, Pictures bool
-	Out                bool // nobody is logged in
-	Clash              bool // somebody else was faster, and wrote Theirs
-	Theirs             string
+// editFormData is one file as text.
+type editFormData struct {
+	siteHeader
+	PageName, ActionURL, Text string
+	// BaseFingerprint stands for the text that the maker began with; it is empty for a page that was not there.
+	BaseFingerprint string
+	// StorageKey is that under which a browser keeps what is typed, and Saved one that it may forget.
+	StorageKey, SavedStorageKey string
+	IsMarkdown, AllowsImages    bool
+	LoggedOut                   bool // nobody is logged in
+	HasConflict                 bool // somebody else was faster, and wrote Theirs
+	ConflictingText             string
 }
 
-// editor describes the form for a file. It reads nothing: who is not logged in gets it, too.
-func (q *request) editor(file, text, base string) editBody {
+// newEditFormData describes the form for a file. It reads nothing: who is not logged in gets it, too.
+func (q *request) newEditFormData(file, text, base string) editFormData {
 	name := q.R.PathValue("site")
-	b := editBody{
-		Page: q.pageName(file), Post: "/site/" + url.PathEscape(name) + "/edit?file=" + url.QueryEscape(file), Text: text, Base: base,
-		Markdown: isMarkdown(file), Pictures: isPage(file), Out: q.Who.Account == "", Key: q.typedKey(file), Saved: q.justSaved(),
+	b := editFormData{
+		PageName: q.displayName(file), ActionURL: "/site/" + url.PathEscape(name) + "/edit?file=" + url.QueryEscape(file), Text: text, BaseFingerprint: base,
+		IsMarkdown: isMarkdown(file), AllowsImages: isPage(file), LoggedOut: q.User.Account == "", StorageKey: q.browserStorageKey(file), SavedStorageKey: q.savedStorageKey(),
 	}
 	b.Name, b.Title, b.URL = name, name, "/site/"+url.PathEscape(name)
 	return b
 }
 
-func (q *request) typedKey(file string) string {
-	if q.Who.Account == "" {
+func (q *request) browserStorageKey(file string) string {
+	if q.User.Account == "" {
 		return ""
 	}
-	return string(q.Who.Account) + " " + q.R.PathValue("site") + "/" + file
+	return string(q.User.Account) + " " + q.R.PathValue("site") + "/" + file
 }
 
-// justSaved is the key of the text that was saved on the way to this page.
-func (q *request) justSaved() string {
+// savedStorageKey is the key of the text that was saved on the way to this page.
+func (q *request) savedStorageKey() string {
 	if file := q.R.URL.Query().Get("saved"); file != "" {
-		return q.typedKey(file)
+		return q.browserStorageKey(file)
 	}
 	return ""
 }
 
-// editPage shows a file, or the beginning of a new page. Nothing is written before it is saved.
-func (q *inside) editPage() error {
-	asked := q.R.URL.Query()
-	if heading := sharedspace.FitTitle(asked.Get("heading")); heading != "" {
-		return q.beginPage(heading, asked.Has("news"))
+// handleEditPage shows a file, or the beginning of a new page. Nothing is written before it is saved.
+func (q *siteRequest) handleEditPage() error {
+	query := q.R.URL.Query()
+	if heading := sharedspace.TruncateTitle(query.Get("heading")); heading != "" {
+		return q.renderNewPageForm(heading, query.Has("news"))
 	}
-	file, err := cleanFile(asked.Get("file"))
+	file, err := cleanSitePath(query.Get("file"))
 	if err != nil {
 		return err
 	}
-	t, err := q.read(file)
+	t, err := q.readTextFile(file)
 	switch {
-	case errors.Is(err, errNoText):
-		q.Tell(q.home()+"/pages", page.Note{Bad: true, Text: q.Say("sites.page.large", "most", q.Words.Bytes(maxText))})
+	case errors.Is(err, errNotEditable):
+		q.RedirectFlash(q.overviewURL()+"/pages", page.Flash{IsError: true, Text: q.Translate("sites.page.large", "most", q.Translator.FormatBytes(maxTextBytes))})
 		return nil
 	case err != nil:
 		return err
 	}
-	return q.showEditor(q.NewForm(), q.editor(file, t.text, t.base()))
+	return q.renderEditForm(q.NewForm(), q.newEditFormData(file, t.content, t.contentFingerprint()))
 }
 
-func (q *inside) showEditor(f *page.Form, b editBody) error {
-	b.about = q.about()
-	return q.show("site-edit", b.Page, f, b)
+func (q *siteRequest) renderEditForm(f *page.Form, b editFormData) error {
+	b.siteHeader = q.newSiteHeader()
+	return q.renderSitePage("site-edit", b.PageName, f, b)
 }
 
-// beginPage shows a page with nothing but its heading, under a name that is free.
-func (q *inside) beginPage(heading string, news bool) error {
-	slug := strings.Join(translit.Words(heading), "-")
-	first := cmp.Or(strings.TrimRight(slug[:min(len(slug), maxSlug)], "-"), "page")
+// renderNewPageForm shows a page with nothing but its heading, under a name that is free.
+func (q *siteRequest) renderNewPageForm(heading string, news bool) error {
+	slug := strings.Join(translit.ASCIIWords(heading), "-")
+	baseName := cmp.Or(strings.TrimRight(slug[:min(len(slug), maxSlugBytes)], "-"), "page")
 	if news {
-		first = q.newsIn() + q.Now().Format(time.DateOnly) + "-" + first
+		baseName = q.newsFolderPrefix() + q.Now().Format(time.DateOnly) + "-" + baseName
 	}
-	name := first
+	name := baseName
 	for n := 2; ; n++ {
-		taken, err := q.taken(name)
+		taken, err := q.isPageNameTaken(name)
 		if err != nil {
 			return err
 		}
 		if !taken {
-			return q.showEditor(q.NewForm(), q.editor(name+".md", "# "+heading+"\n\n", ""))
+			return q.renderEditForm(q.NewForm(), q.newEditFormData(name+".md", "# "+heading+"\n\n", ""))
 		}
-		name = first + "-" + strconv.Itoa(n)
+		name = baseName + "-" + strconv.Itoa(n)
 	}
 }
 
-// newsIn is what stands before the names of dated pages: their folder in the site, or else a new one.
-func (q *inside) newsIn() string {
-	top, _ := q.top(q.R.Context()) // whoever goes on hears what is wrong
-	for info, err := range q.fs.Find(q.R.Context(), top, catalog.Query{Endings: []string{".md"}}) {
-		if _, undated := time.Parse(time.DateOnly, info.Name[:min(len(info.Name), len(time.DateOnly))]); err == nil && undated == nil {
-			return strings.TrimSuffix(strings.TrimPrefix(info.Path, top+"/"), info.Name)
+// newsFolderPrefix is what stands before the names of dated pages: their folder in the site, or else a new one.
+func (q *siteRequest) newsFolderPrefix() string {
+	root, _ := q.workingRoot(q.R.Context()) // whoever goes on hears what is wrong
+	for info, err := range q.fs.Find(q.R.Context(), root, catalog.Query{Extensions: []string{".md"}}) {
+		if _, parseErr := time.Parse(time.DateOnly, info.Name[:min(len(info.Name), len(time.DateOnly))]); err == nil && parseErr == nil {
+			return strings.TrimSuffix(strings.TrimPrefix(info.Path, root+"/"), info.Name)
 		}
 	}
-	return q.Say("sites.page.news.folder") + "/"
+	return q.Translate("sites.page.news.folder") + "/"
 }
 
-// taken reports whether an address of the site leads somewhere already.
-func (q *inside) taken(name string) (bool, error) {
-	top, err := q.top(q.R.Context())
+// isPageNameTaken reports whether an address of the site leads somewhere already.
+func (q *siteRequest) isPageNameTaken(name string) (bool, error) {
+	root, err := q.workingRoot(q.R.Context())
 	if err != nil {
 		return false, err
 	}
-	for _, ending := range []string{".md", ".html", ".htm", ""} {
-		if _, err := q.fs.Stat(q.R.Context(), top+"/"+name+ending); !errors.Is(err, space.ErrNotFound) {
+	for _, ext := range []string{".md", ".html", ".htm", ""} {
+		if _, err := q.fs.Stat(q.R.Context(), root+"/"+name+ext); !errors.Is(err, space.ErrNotFound) {
 			return true, err
 		}
 	}
 	return false, nil
 }
 
-// save takes what was typed. Whatever stands in its way, the answer has the text again.
-func (q *request) save() error {
-	file, err := cleanFile(q.R.URL.Query().Get("file"))
+// handleSave takes what was typed. Whatever stands in its way, the answer has the text again.
+func (q *request) handleSave() error {
+	file, err := cleanSitePath(q.R.URL.Query().Get("file"))
 	if err != nil {
 		return err
 	}
-	most := maxTyped
-	if q.Who.Account == "" { // anybody may send this
-		most = maxText
+	limit := maxSubmittedTextBytes
+	if q.User.Account == "" { // anybody may send this
+		limit = maxTextBytes
 	}
-	p, err := q.parts(int64(most))
+	p, err := q.readFormFields(int64(limit))
 	if err != nil {
 		return err
 	}
 	text, has := p.fields["text"]
-	if !has || len(text) > most || !isText(file) {
-		return page.ErrTooLarge
+	if !has || len(text) > limit || !isEditableText(file) {
+		return page.ErrFormTooLarge
 	}
-	f, b := q.FormOf(p.fields), q.editor(file, plain(text), p.fields["base"])
-	in, err := q.enter(q.R.PathValue("site"))
+	f, b := q.NewFormWithValues(p.fields), q.newEditFormData(file, normalizeText(text), p.fields["base"])
+	siteReq, err := q.openSiteAsEditor(q.R.PathValue("site"))
 	switch {
-	case b.Out:
-		f.Error = q.Say("sites.out")
+	case b.LoggedOut:
+		f.Error = q.Translate("sites.out")
 	case errors.Is(err, space.ErrNotFound):
-		f.Error = q.Say("sites.unsaved") + " " + q.Say("sites.unsaved.gone")
+		f.Error = q.Translate("sites.unsaved") + " " + q.Translate("sites.unsaved.gone")
 	case err != nil:
-		f.Error = q.Say("sites.unsaved") + " " + q.why(err)
+		f.Error = q.Translate("sites.unsaved") + " " + q.errorText(err)
 	default:
-		return in.keep(file, f, b, p)
+		return siteReq.saveToDraft(file, f, b, p)
 	}
-	return q.Show("site-edit", page.Page{Title: b.Page, Tab: "files", Form: f, Body: b, Style: style})
+	return q.Render("site-edit", page.Page{Title: b.PageName, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheet})
 }
 
-// keep puts a maker's text into the draft, with the picture that came along.
-func (q *inside) keep(file string, f *page.Form, b editBody, p *parts) error {
-	if len(b.Text) > maxText {
-		f.Error = q.Say("sites.long", "most", q.Words.Bytes(maxText))
-		return q.showEditor(f, b)
+// saveToDraft puts a maker's text into the draft, with the picture that came along.
+func (q *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *streamingForm) error {
+	if len(b.Text) > maxTextBytes {
+		f.Error = q.Translate("sites.long", "most", q.Translator.FormatBytes(maxTextBytes))
+		return q.renderEditForm(f, b)
 	}
-	n, stay := page.Note{Text: q.Say("sites.saved")}, f.Get("what") == "picture"
-	if p.first != nil && b.Pictures {
-		stay = true
-		b.Text, n = q.addPicture(p, file, b.Text)
+	n, keepEditing := page.Flash{Text: q.Translate("sites.saved")}, f.Get("what") == "picture"
+	if p.firstFile != nil && b.AllowsImages {
+		keepEditing = true
+		b.Text, n = q.addImage(p, file, b.Text)
 	}
-	a, err := q.write(file, b.Text, b.Base)
-	if c, clashes := errors.AsType[*clash](err); clashes {
-		f.Error, b.Clash, b.Theirs, b.Base = q.Say("sites.clash"), true, c.now.text, c.now.base()
-		return q.showEditor(f, b)
+	a, err := q.writeTextFile(file, b.Text, b.BaseFingerprint)
+	if c, isConflict := errors.AsType[*editConflictError](err); isConflict {
+		f.Error, b.HasConflict, b.ConflictingText, b.BaseFingerprint = q.Translate("sites.clash"), true, c.current.content, c.current.contentFingerprint()
+		return q.renderEditForm(f, b)
 	}
 	if err != nil {
-		f.Error = q.Say("sites.unsaved") + " " + q.why(err)
-		return q.showEditor(f, b)
+		f.Error = q.Translate("sites.unsaved") + " " + q.errorText(err)
+		return q.renderEditForm(f, b)
 	}
 	switch saved := "saved=" + url.QueryEscape(file); {
-	case a.Beside:
-		q.Tell(q.home()+"/pages", page.Note{Bad: true, Text: q.Say("sites.saved.beside", "name", a.Info.Name)})
-	case stay:
-		q.Tell(b.Post+"&"+saved, n)
+	case a.IsConflictCopy:
+		q.RedirectFlash(q.overviewURL()+"/pages", page.Flash{IsError: true, Text: q.Translate("sites.saved.beside", "name", a.Info.Name)})
+	case keepEditing:
+		q.RedirectFlash(b.ActionURL+"&"+saved, n)
 	case f.Get("what") == "look":
-		return q.look(file)
+		return q.redirectToPreview(file)
 	default:
-		if a.Kept == 1 && q.Sites.Circle.Apart() {
-			n.Lines = []string{q.Say("kept", "n", 1)}
+		if a.Copies == 1 && q.Sites.Circle.Partitioned() {
+			n.Details = []string{q.Translate("kept", "n", 1)}
 		}
-		q.Tell(q.home()+"?"+saved, n)
+		q.RedirectFlash(q.overviewURL()+"?"+saved, n)
 	}
 	return nil
 }
 
-// addPicture puts the picture of a form into the draft. It returns the text that shows it, and what is to be said once that is saved.
-func (q *inside) addPicture(p *parts, file, text string) (string, page.Note) {
-	pic, err := q.shrink(p.first)
+// addImage puts the picture of a form into the draft. It returns the text that shows it, and what is to be said once that is saved.
+func (q *siteRequest) addImage(p *streamingForm, file, text string) (string, page.Flash) {
+	img, err := q.prepareImage(p.firstFile)
 	if err == nil {
-		_, err = q.put(pic.file, pic.jpeg, space.PutOptions{IfNoneMatch: []string{"*"}})
+		_, err = q.putDraftFile(img.sitePath, img.jpeg, space.PutOptions{IfNoneMatch: []string{"*"}})
 	}
 	switch {
-	case errors.Is(err, thumbnail.ErrNone):
-		return text, page.Note{Bad: true, Text: q.Say("sites.picture.none", "most", q.Words.Bytes(maxPicture))}
+	case errors.Is(err, thumbnail.ErrNoThumbnail):
+		return text, page.Flash{IsError: true, Text: q.Translate("sites.picture.none", "most", q.Translator.FormatBytes(maxImageBytes))}
 	case err != nil && !errors.Is(err, space.ErrPrecondition): // with that, it is there already
-		return text, page.Note{Bad: true, Text: q.Say("sites.picture.not"), Lines: []string{q.why(err)}}
+		return text, page.Flash{IsError: true, Text: q.Translate("sites.picture.not"), Details: []string{q.errorText(err)}}
 	}
 	line, _ := strconv.Atoi(p.fields["at"]) // else at the end
-	return pic.into(text, file, line, q.Say("sites.picture.word")), page.Note{Text: q.Say("sites.picture.done")}
+	return img.insertInto(text, file, line, q.Translate("sites.picture.word")), page.Flash{Text: q.Translate("sites.picture.done")}
 }
 
-// look leads to a page as it is in the draft; for another file, to the first page.
-func (q *inside) look(file string) error {
-	top, err := q.top(q.R.Context())
+// redirectToPreview leads to a page as it is in the draft; for another file, to the first page.
+func (q *siteRequest) redirectToPreview(file string) error {
+	root, err := q.workingRoot(q.R.Context())
 	if err != nil {
 		return err
 	}
 	to := access.DraftPath(q.site.Name)
-	if top != site.Next {
-		to = access.Path(q.site.Name)
+	if root != site.DraftDir {
+		to = access.SitePath(q.site.Name)
 	}
-	if isPage(file) && !isFront(file) {
-		to += escaped(bare(file))
+	if isPage(file) && !isFrontPage(file) {
+		to += escapePath(trimExtension(file))
 	}
 	q.Redirect(to)
 	return nil

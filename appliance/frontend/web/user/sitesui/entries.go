@@ -10,60 +10,60 @@ import (
 	"redhen/appliance/frontend/sitehost/webxdc"
 )
 
-// maxWriters is how many are listed. A flood of guests goes in one step.
-const maxWriters = 100
+// maxListedAuthors is how many are listed. A flood of guests goes in one step.
+const maxListedAuthors = 100
 
-// entriesBody is who has entered something at a site that is an app.
-type entriesBody struct {
-	about
-	Writers      []writer
-	More, Guests bool
+// appEntriesData is who has entered something at a site that is an app.
+type appEntriesData struct {
+	siteHeader
+	Authors                    []entryAuthor
+	Truncated, HasGuestEntries bool
 }
 
-type writer struct {
-	Address    webxdc.Address
-	Name, Says string
+type entryAuthor struct {
+	Address               webxdc.Address
+	Name, ActivitySummary string
 }
 
 // isApp reports whether visitors enter something at the site.
-func (q *inside) isApp(ctx context.Context) bool {
-	is, _ := webxdc.IsApp(ctx, q.fs, site.Public) // its page says why files cannot be read
+func (q *siteRequest) isApp(ctx context.Context) bool {
+	is, _ := webxdc.IsApp(ctx, q.fs, site.PublicDir) // its page says why files cannot be read
 	return is
 }
 
-func (q *inside) entriesPage() error {
-	writers, more, err := webxdc.Writers(q.R.Context(), q.fs, maxWriters)
+func (q *siteRequest) handleEntriesPage() error {
+	writers, more, err := webxdc.ListAuthors(q.R.Context(), q.fs, maxListedAuthors)
 	if err != nil {
 		return err
 	}
-	b := entriesBody{about: q.about(), More: more, Guests: more}
+	b := appEntriesData{siteHeader: q.newSiteHeader(), Truncated: more, HasGuestEntries: more}
 	for _, w := range writers {
-		name := cmp.Or(w.Name, q.Say("shared.guest"))
-		if w.Address.Stranger() && w.Name != "" {
-			name = q.Say("entries.guest", "name", name)
+		name := cmp.Or(w.Name, q.Translate("shared.guest"))
+		if w.Address.IsAnonymous() && w.Name != "" {
+			name = q.Translate("entries.guest", "name", name)
 		}
-		b.Guests = b.Guests || w.Address.Stranger()
-		b.Writers = append(b.Writers, writer{w.Address, name, q.Say("entries.count", "n", w.Updates, "when", q.When(w.Last))})
+		b.HasGuestEntries = b.HasGuestEntries || w.Address.IsAnonymous()
+		b.Authors = append(b.Authors, entryAuthor{w.Address, name, q.Translate("entries.count", "n", w.UpdateCount, "when", q.FormatTime(w.LastUpdateTime))})
 	}
-	return q.show("site-entries", q.Say("entries"), nil, b)
+	return q.renderSitePage("site-entries", q.Translate("entries"), nil, b)
 }
 
-// removeEntries takes away those of one guest, of all guests, or of everybody.
-func (q *inside) removeEntries() error {
-	f, err := q.Form()
+// handleRemoveEntries takes away those of one guest, of all guests, or of everybody.
+func (q *siteRequest) handleRemoveEntries() error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	switch one := webxdc.Address(f.Get("who")); {
+	switch author := webxdc.Address(f.Get("who")); {
 	case f.Get("what") == "anew":
-		err = webxdc.BeginAnew(q.R.Context(), q.fs)
+		err = webxdc.ResetUpdates(q.R.Context(), q.fs)
 	case f.Get("what") == "guests":
-		_, err = webxdc.Remove(q.R.Context(), q.fs, webxdc.Address.Stranger)
-	case one.Stranger():
-		_, err = webxdc.Remove(q.R.Context(), q.fs, func(a webxdc.Address) bool { return a == one })
+		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.fs, webxdc.Address.IsAnonymous)
+	case author.IsAnonymous():
+		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.fs, func(a webxdc.Address) bool { return a == author })
 	default:
 		return space.ErrNotFound
 	}
-	here := q.home() + "/entries"
-	return q.done(err, here, here, page.Note{Text: q.Say("entries.removed")})
+	pageURL := q.overviewURL() + "/entries"
+	return q.redirectWithResult(err, pageURL, pageURL, page.Flash{Text: q.Translate("entries.removed")})
 }

@@ -8,29 +8,29 @@ import (
 	"testing"
 )
 
-func TestMakersRemoveWhatGuestsEntered(t *testing.T) {
-	inCircle(t, func(c circle) {
-		c.ada.post("/sites/new", "title", "Picnic", "starter", "shopping").has("Entries")
-		c.ada.post("/site/picnic/who", "for", "all")
-		c.heard()
-		guest := c.at(1, "")
-		enters := func(name, thing string) (address string) {
+func TestAppEntries_EditorsRemoveGuestEntries(t *testing.T) {
+	runInTestEnv(t, func(c testEnv) {
+		c.ada.postForm("/sites/new", "title", "Picnic", "starter", "shopping").assertContains("Entries")
+		c.ada.postForm("/site/picnic/who", "for", "all")
+		c.waitForReplication()
+		guest := c.browserAt(1, "")
+		addEntry := func(name, payload string) (address string) {
 			script := guest.get("/~picnic/webxdc.js")
-			address = script.find(`"addr":"(\w+)"`)
-			letter := `{"key":"k","as":"` + address + `","secret":"` + script.find(`"secret":"(\w+)"`) + `","name":"` + name + `","update":{"payload":"` + thing + `"}}`
-			answer{guest.Do(http.MethodPost, "/~picnic/_updates", strings.NewReader(letter)), t}.has(`"kept":`).lacks("onItsWay")
-			c.heard()
+			address = script.mustMatch(`"addr":"(\w+)"`)
+			update := `{"key":"k","as":"` + address + `","secret":"` + script.mustMatch(`"secret":"(\w+)"`) + `","name":"` + name + `","update":{"payload":"` + payload + `"}}`
+			testResponse{guest.Do(http.MethodPost, "/~picnic/_updates", strings.NewReader(update)), t}.assertContains(`"kept":`).assertOmits("onItsWay")
+			c.waitForReplication()
 			return address
 		}
-		enters("Gus", "lemons")
-		pest := enters("<b>Pest", "pills")
-		c.ada.get("/site/picnic/entries").has("Gus (guest) 1 entry", "<b>Pest (guest)")
-		c.bert.post("/site/picnic/entries", "what", "anew")
-		c.ada.post("/site/picnic/entries", "who", pest).has("are removed", "Gus").lacks("Pest")
-		c.heard()
-		guest.get("/~picnic/_updates").has("lemons").lacks("pills")
-		c.ada.post("/site/picnic/entries", "what", "anew").has("Nobody has entered anything")
-		enters("Gus", "plums")
-		guest.get("/~picnic/_updates").has("plums").lacks("lemons")
+		addEntry("Gus", "lemons")
+		spammer := addEntry("<b>Pest", "pills")
+		c.ada.get("/site/picnic/entries").assertContains("Gus (guest) 1 entry", "<b>Pest (guest)")
+		c.bert.postForm("/site/picnic/entries", "what", "anew")
+		c.ada.postForm("/site/picnic/entries", "who", spammer).assertContains("are removed", "Gus").assertOmits("Pest")
+		c.waitForReplication()
+		guest.get("/~picnic/_updates").assertContains("lemons").assertOmits("pills")
+		c.ada.postForm("/site/picnic/entries", "what", "anew").assertContains("Nobody has entered anything")
+		addEntry("Gus", "plums")
+		guest.get("/~picnic/_updates").assertContains("plums").assertOmits("lemons")
 	})
 }

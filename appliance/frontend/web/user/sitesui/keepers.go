@@ -11,78 +11,78 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// kept is a site as a keeper is asked about it.
-type kept struct {
-	Name, Title, About string
-	Off                bool
+// keeperSiteEntry is a site as a keeper is asked about it.
+type keeperSiteEntry struct {
+	Name, Title, Description string
+	Disabled                 bool
 }
 
-// called is the title of a site, for those who may see it.
-func (q *request) called(s site.Site) string {
-	if s.Shows(q.Who.Account) {
+// visibleTitle is the title of a site, for those who may see it.
+func (q *request) visibleTitle(s site.Site) string {
+	if s.IsVisibleTo(q.User.Account) {
 		return s.Title
 	}
-	return q.Say("sites.box.unshown")
+	return q.Translate("sites.box.unshown")
 }
 
-func (q *request) boxPage() error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+func (q *request) handleBoxSitesPage() error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	all, err := q.Sites.All()
+	all, err := q.Sites.List()
 	if err != nil {
 		return err
 	}
-	var list []kept
-	names := q.names()
+	var list []keeperSiteEntry
+	names := q.userNames()
 	for _, s := range all {
-		if s.Ended.IsZero() {
-			list = append(list, kept{s.Name, q.called(s), q.by(s, names) + " · " + q.Say(audiences()[s.Audience].now), s.Hidden})
+		if s.DeletedAt.IsZero() {
+			list = append(list, keeperSiteEntry{s.Name, q.visibleTitle(s), q.editorsByline(s, names) + " · " + q.Translate(audienceInfos()[s.Audience].statusKey), s.DisabledHere})
 		}
 	}
-	return q.Show("sites-box", page.Page{Title: q.Say("sites.box"), Tab: "me", Body: list, Style: style})
+	return q.Render("sites-box", page.Page{Title: q.Translate("sites.box"), ActiveTab: "me", Body: list, ExtraStylesheet: stylesheet})
 }
 
-// switchSite switches a site off at this box, or on.
-func (q *request) switchSite() error {
-	if !q.KeepsThis() {
-		return q.NotYourBox()
+// handleToggleSite switches a site off at this box, or on.
+func (q *request) handleToggleSite() error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	s, err := q.Sites.Named(f.Get("site"))
+	s, err := q.Sites.ByName(f.Get("site"))
 	if err != nil {
 		return err
 	}
-	all, err := q.Sites.All()
+	all, err := q.Sites.List()
 	if err != nil {
 		return err
 	}
-	off, said := f.Get("what") == "off", "sites.box.on.done"
+	off, messageKey := f.Get("what") == "off", "sites.box.on.done"
 	if off {
-		said = "sites.box.off.done"
+		messageKey = "sites.box.off.done"
 	}
-	err = q.Keeper.Wish(q.R.Context(), q.Who.Account, func(b *circlestate.BoxSettings) {
-		b.Hides = slices.DeleteFunc(slices.Clone(b.Hides), func(id ident.ShardID) bool {
-			return id == s.ID || !slices.ContainsFunc(all, func(there site.Site) bool { return there.ID == id })
+	err = q.BoxSettings.UpdateBoxSettings(q.R.Context(), q.User.Account, func(b *circlestate.BoxSettings) {
+		b.HiddenSites = slices.DeleteFunc(slices.Clone(b.HiddenSites), func(id ident.ShardID) bool {
+			return id == s.ID || !slices.ContainsFunc(all, func(existing site.Site) bool { return existing.ID == id })
 		})
 		if off {
-			b.Hides = append(b.Hides, s.ID)
+			b.HiddenSites = append(b.HiddenSites, s.ID)
 		}
 	})
-	return q.done(err, "/box/sites", "/box/sites", page.Note{Text: q.Say(said, "title", q.called(s))})
+	return q.redirectWithResult(err, "/box/sites", "/box/sites", page.Flash{Text: q.Translate(messageKey, "title", q.visibleTitle(s))})
 }
 
-// switchedOff tells the makers at which boxes a site is off; empty: at none.
-func (q *inside) switchedOff() string {
+// disabledNotice tells the makers at which boxes a site is off; empty: at none.
+func (q *siteRequest) disabledNotice() string {
 	r := q.Circle.Roster()
 	var places []string
-	err := q.Sites.Circle.Directory(func(v circlestate.View) error {
+	err := q.Sites.Circle.ViewCircleState(func(v circlestate.View) error {
 		for _, b := range r.Members() {
-			if house, _ := r.House(b.House); slices.Contains(v.BoxSettings(b.ID).Hides, q.site.ID) {
-				places = append(places, q.Words.Place(b.Name, house.Name))
+			if house, _ := r.House(b.House); slices.Contains(v.BoxSettings(b.ID).HiddenSites, q.site.ID) {
+				places = append(places, q.Translator.FormatPlace(b.Name, house.Name))
 			}
 		}
 		return nil
@@ -91,58 +91,58 @@ func (q *inside) switchedOff() string {
 	case err != nil || len(places) == 0:
 		return ""
 	case len(places) == len(r.Members()):
-		return q.Say("sites.off.all")
+		return q.Translate("sites.off.all")
 	}
-	return q.Say("sites.off", "places", q.Words.List(places))
+	return q.Translate("sites.off", "places", q.Translator.JoinList(places))
 }
 
-// Orphans counts the sites that have no maker left. Keepers are asked about them at LeftPath.
-func (p *Pages) Orphans() int {
-	list, _ := p.Sites.Orphans() // they stay, and are asked about at the next look
+// OrphanCount counts the sites that have no maker left. Keepers are asked about them at OrphansPath.
+func (p *Pages) OrphanCount() int {
+	list, _ := p.Sites.OrphanedSpaces() // they stay, and are asked about at the next look
 	return len(list)
 }
 
-// leftBody asks who takes over the sites that have no maker left.
-type leftBody struct {
-	Sites  []kept
-	People []person
-	Me     ident.AccountID
+// orphansPageData asks who takes over the sites that have no maker left.
+type orphansPageData struct {
+	Sites       []keeperSiteEntry
+	Users       []userEntry
+	CurrentUser ident.AccountID
 }
 
-func (q *request) leftPage() error {
+func (q *request) handleOrphansPage() error {
 	if !q.IsKeeper() {
-		return q.KeepersOnly()
+		return q.RenderKeepersOnly()
 	}
-	list, err := q.Sites.Orphans()
+	list, err := q.Sites.OrphanedSpaces()
 	if err != nil {
 		return err
 	}
-	people, err := q.Sites.People()
+	users, err := q.Sites.Users()
 	if err != nil {
 		return err
 	}
-	b := leftBody{Me: q.Who.Account}
+	b := orphansPageData{CurrentUser: q.User.Account}
 	for _, sp := range list {
-		b.Sites = append(b.Sites, kept{Name: sp.Name, Title: sp.Title, About: q.Say("orphan.whose", "name", people.Names[sp.Owner]) + " " + q.Say(audiences()[sp.Site.Audience].now)})
+		b.Sites = append(b.Sites, keeperSiteEntry{Name: sp.Name, Title: sp.Title, Description: q.Translate("orphan.whose", "name", users.DisplayNames[sp.Owner]) + " " + q.Translate(audienceInfos()[sp.Site.Audience].statusKey)})
 	}
-	for _, id := range people.Here {
-		b.People = append(b.People, person{ID: id, Name: people.Names[id]})
+	for _, id := range users.ActiveIDs {
+		b.Users = append(b.Users, userEntry{ID: id, Name: users.DisplayNames[id]})
 	}
-	return q.Show("sites-left", page.Page{Title: q.Say("sites.left"), Tab: "home", Body: b, Style: style})
+	return q.Render("sites-left", page.Page{Title: q.Translate("sites.left"), ActiveTab: "home", Body: b, ExtraStylesheet: stylesheet})
 }
 
-// handOver gives a site to somebody. One that is to end becomes the keeper's first, so that it can be brought back.
-func (q *request) handOver() error {
+// handleResolveOrphan gives a site to somebody. One that is to end becomes the keeper's first, so that it can be brought back.
+func (q *request) handleResolveOrphan() error {
 	if !q.IsKeeper() {
-		return q.KeepersOnly()
+		return q.RenderKeepersOnly()
 	}
-	f, err := q.Form()
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	sp, err := q.Sites.Orphan(f.Get("site"))
+	sp, err := q.Sites.LookupOrphan(f.Get("site"))
 	if errors.Is(err, space.ErrNotFound) {
-		q.Tell(LeftPath, page.Note{Text: q.Say("orphan.answered")})
+		q.RedirectFlash(OrphansPath, page.Flash{Text: q.Translate("orphan.answered")})
 		return nil
 	}
 	if err != nil {
@@ -150,41 +150,41 @@ func (q *request) handOver() error {
 	}
 	ctx := q.R.Context()
 	if f.Get("what") == "end" {
-		if err = q.Sites.Adopt(ctx, sp.Name, q.Who.Account); err == nil {
-			err = q.Sites.End(ctx, q.Who.Account, sp.Name)
+		if err = q.Sites.AssignOrphan(ctx, sp.Name, q.User.Account); err == nil {
+			err = q.Sites.SoftDelete(ctx, q.User.Account, sp.Name)
 		}
-		return q.done(err, LeftPath, LeftPath, page.Note{Text: q.Say("album.end.done", "title", sp.Title)})
+		return q.redirectWithResult(err, OrphansPath, OrphansPath, page.Flash{Text: q.Translate("album.end.done", "title", sp.Title)})
 	}
-	heir, name, err := q.somebody(f.Get("heir"))
+	newOwner, name, err := q.lookupUser(f.Get("heir"))
 	if err == nil {
-		err = q.Sites.Adopt(ctx, sp.Name, heir)
+		err = q.Sites.AssignOrphan(ctx, sp.Name, newOwner)
 	}
-	return q.done(err, LeftPath, LeftPath, page.Note{Text: q.Say("orphan.given", "title", sp.Title, "name", name)})
+	return q.redirectWithResult(err, OrphansPath, OrphansPath, page.Flash{Text: q.Translate("orphan.given", "title", sp.Title, "name", name)})
 }
 
-// After says what becomes of somebody's sites when their account ends; empty when they make none.
-func (p *Pages) After(r *page.Request, who ident.AccountID) string {
+// AccountClosureNotice says what becomes of somebody's sites when their account ends; empty when they make none.
+func (p *Pages) AccountClosureNotice(r *page.Request, user ident.AccountID) string {
 	q := &request{p, r}
-	all, _ := p.Sites.All() // nothing can be ended without the records either
-	var shared, alone []string
+	all, _ := p.Sites.List() // nothing can be ended without the records either
+	var shared, soleEditor []string
 	for _, s := range all {
 		switch {
-		case !s.Ended.IsZero() || !s.MadeBy(who):
-		case len(s.Makers) > 1:
-			shared = append(shared, q.called(s))
+		case !s.DeletedAt.IsZero() || !s.HasEditor(user):
+		case len(s.Editors) > 1:
+			shared = append(shared, q.visibleTitle(s))
 		default:
-			alone = append(alone, q.called(s))
+			soleEditor = append(soleEditor, q.visibleTitle(s))
 		}
 	}
-	if len(shared)+len(alone) == 0 {
+	if len(shared)+len(soleEditor) == 0 {
 		return ""
 	}
-	text := q.Say("sites.after")
+	text := q.Translate("sites.after")
 	if len(shared) > 0 {
-		text += " " + q.Say("sites.after.shared", "titles", q.Words.Names(shared, 0))
+		text += " " + q.Translate("sites.after.shared", "titles", q.Translator.FormatFileNames(shared, 0))
 	}
-	if len(alone) > 0 {
-		text += " " + q.Say("sites.after.alone", "titles", q.Words.Names(alone, 0))
+	if len(soleEditor) > 0 {
+		text += " " + q.Translate("sites.after.alone", "titles", q.Translator.FormatFileNames(soleEditor, 0))
 	}
 	return text
 }

@@ -13,108 +13,110 @@ import (
 )
 
 const (
-	// onHome is how many sites Home shows.
-	onHome = 3
-	// endedFor is how long an ended site can come back, at least.
-	endedFor = 30 * 24 * time.Hour
+	// maxSitesOnHomePage is how many sites Home shows.
+	maxSitesOnHomePage = 3
+	// restorePeriod is how long an ended site can come back, at least.
+	restorePeriod = 30 * 24 * time.Hour
 )
 
-// listBody is the sites that a person makes or sees.
-type listBody struct {
-	Query, Live  string
-	Many         bool // enough for a search
-	Mine, Others []filesui.SiteLink
-	Ended        []ended
-	Hindrance    string
+// siteListData is the sites that a person makes or sees.
+type siteListData struct {
+	Query, LiveUpdateURL string
+	ShowSearch           bool // enough for a search
+	OwnSites, OtherSites []filesui.SiteLink
+	DeletedSites         []deletedSite
+	UnavailableReason    string
 }
 
-type ended struct{ Name, Title, Until string }
+type deletedSite struct{ Name, Title, RestorableUntil string }
 
-func (q *request) listBody() (b listBody, err error) {
-	all, err := q.Sites.All()
-	b.Query, b.Hindrance = q.R.URL.Query().Get("q"), q.hindrance(q.Sites.Ready())
-	b.Live = "/live/sites?q=" + url.QueryEscape(b.Query)
-	wanted, names := collation.Look(b.Query), q.names()
+func (q *request) loadSiteList() (b siteListData, err error) {
+	all, err := q.Sites.List()
+	b.Query, b.UnavailableReason = q.R.URL.Query().Get("q"), q.unavailableReason(q.Sites.CheckCanCommit())
+	b.LiveUpdateURL = "/live/sites?q=" + url.QueryEscape(b.Query)
+	matcher, names := collation.ParseQuery(b.Query), q.userNames()
 	for _, s := range all {
-		mine := s.MadeBy(q.Who.Account)
+		isEditor := s.HasEditor(q.User.Account)
 		switch {
-		case !s.Shows(q.Who.Account) || b.Query != "" && !wanted.In(s.Title):
-		case !s.Ended.IsZero() && mine:
-			b.Ended = append(b.Ended, ended{s.Name, s.Title, q.Words.LongDate(s.Ended.Add(endedFor).In(q.Now().Location()))})
-		case !s.Ended.IsZero():
-		case mine:
-			b.Mine = append(b.Mine, q.line(s, names))
+		case !s.IsVisibleTo(q.User.Account) || b.Query != "" && !matcher.Matches(s.Title):
+		case !s.DeletedAt.IsZero() && isEditor:
+			b.DeletedSites = append(b.DeletedSites, deletedSite{s.Name, s.Title, q.Translator.FormatLongDate(s.DeletedAt.Add(restorePeriod).In(q.Now().Location()))})
+		case !s.DeletedAt.IsZero():
+		case isEditor:
+			b.OwnSites = append(b.OwnSites, q.siteListEntry(s, names))
 		default:
-			b.Others = append(b.Others, q.line(s, names))
+			b.OtherSites = append(b.OtherSites, q.siteListEntry(s, names))
 		}
 	}
-	b.Many = len(b.Mine)+len(b.Others) > 8 || b.Query != ""
+	b.ShowSearch = len(b.OwnSites)+len(b.OtherSites) > 8 || b.Query != ""
 	return b, err
 }
 
-// line tells its makers who sees a site, and others who makes it.
-func (q *request) line(s site.Site, names map[ident.AccountID]string) filesui.SiteLink {
-	l := filesui.LinkToSite(s)
-	if l.About = q.by(s, names); s.MadeBy(q.Who.Account) {
-		l.About = q.Say(audiences()[s.Audience].now)
+// siteListEntry tells its makers who sees a site, and others who makes it.
+func (q *request) siteListEntry(s site.Site, names map[ident.AccountID]string) filesui.SiteLink {
+	l := filesui.NewSiteLink(s)
+	if l.Description = q.editorsByline(s, names); s.HasEditor(q.User.Account) {
+		l.Description = q.Translate(audienceInfos()[s.Audience].statusKey)
 	}
 	return l
 }
 
-func (q *request) by(s site.Site, names map[ident.AccountID]string) string {
-	var makers []string
-	for _, id := range s.Makers {
-		makers = append(makers, names[id])
+func (q *request) editorsByline(s site.Site, names map[ident.AccountID]string) string {
+	var editors []string
+	for _, id := range s.Editors {
+		editors = append(editors, names[id])
 	}
-	if more := len(makers) - 3; more > 1 {
-		makers = append(makers[:3], q.Say("album.others", "n", more))
+	if more := len(editors) - 3; more > 1 {
+		editors = append(editors[:3], q.Translate("album.others", "n", more))
 	}
-	return q.Say("sites.by", "names", q.Words.List(makers))
+	return q.Translate("sites.by", "names", q.Translator.JoinList(editors))
 }
 
-func (q *request) list() error {
-	b, err := q.listBody()
+func (q *request) handleList() error {
+	b, err := q.loadSiteList()
 	if err != nil {
 		return err
 	}
-	return q.Show("sites", page.Page{Title: q.Say("sites.title"), Tab: "files", Body: b, Wide: true, Live: true, Style: style})
+	return q.Render("sites", page.Page{Title: q.Translate("sites.title"), ActiveTab: "files", Body: b, Wide: true, AutoUpdates: true, ExtraStylesheet: stylesheet})
 }
 
-func (q *request) liveList() error {
-	return q.KeepUpToDate(func() (string, <-chan struct{}, error) {
-		b, err := q.listBody()
+func (q *request) handleLiveList() error {
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		b, err := q.loadSiteList()
 		if err != nil {
 			return "", nil, err
 		}
-		html, err := q.Part("sites", "live", b)
+		html, err := q.RenderFragment("sites", "live", b)
 		return html, nil, err
 	})
 }
 
-// Shown returns the newest sites that whoever asks sees at this box, for Home.
-func (p *Pages) Shown(r *page.Request) (lines []filesui.SiteLink) {
+// HomePageSites returns the newest sites that whoever asks sees at this box, for Home.
+func (p *Pages) HomePageSites(r *page.Request) (entries []filesui.SiteLink) {
 	q := &request{p, r}
-	list, _ := p.Sites.All() // Home has its own word for records that cannot be read
-	list = slices.DeleteFunc(list, func(s site.Site) bool { return !s.Ended.IsZero() || s.Hidden || !s.Shows(q.Who.Account) })
+	list, _ := p.Sites.List() // Home has its own word for records that cannot be read
+	list = slices.DeleteFunc(list, func(s site.Site) bool {
+		return !s.DeletedAt.IsZero() || s.DisabledHere || !s.IsVisibleTo(q.User.Account)
+	})
 	if len(list) == 0 {
 		return nil
 	}
 	slices.SortStableFunc(list, func(a, b site.Site) int { return b.Created.Compare(a.Created) })
-	names := q.names()
-	for _, s := range list[:min(len(list), onHome)] {
-		lines = append(lines, q.line(s, names))
+	names := q.userNames()
+	for _, s := range list[:min(len(list), maxSitesOnHomePage)] {
+		entries = append(entries, q.siteListEntry(s, names))
 	}
-	return lines
+	return entries
 }
 
-func (q *request) bringBack() error {
-	f, err := q.Form()
+func (q *request) handleRestoreSite() error {
+	f, err := q.ParseForm()
 	if err != nil {
 		return err
 	}
-	if err := q.Sites.BringBack(q.R.Context(), q.Who.Account, f.Get("site")); err != nil {
-		return q.done(err, "/sites", "", page.Note{})
+	if err := q.Sites.Undelete(q.R.Context(), q.User.Account, f.Get("site")); err != nil {
+		return q.redirectWithResult(err, "/sites", "", page.Flash{})
 	}
-	s, err := q.Sites.Named(f.Get("site"))
-	return q.done(err, "/sites", filesui.LinkToSite(s).URL, page.Note{Text: q.Say("album.back.done", "title", s.Title)})
+	s, err := q.Sites.ByName(f.Get("site"))
+	return q.redirectWithResult(err, "/sites", filesui.NewSiteLink(s).URL, page.Flash{Text: q.Translate("album.back.done", "title", s.Title)})
 }

@@ -30,82 +30,82 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-const style = "sites.css"
+const stylesheet = "sites.css"
 
-// LeftPath is where keepers say who takes over a site.
-const LeftPath = "/sites/left"
+// OrphansPath is where keepers say who takes over a site.
+const OrphansPath = "/sites/left"
 
 // Config is what the box gives the pages. All of it is needed.
 type Config struct {
-	Sites    *site.Sites
-	Hosts    *hostnames.Hosts
-	Previews *thumbnail.Maker
+	Sites       *site.Sites
+	Hosts       *hostnames.Manager
+	Thumbnailer *thumbnail.Generator
 }
 
-// Beside is what the other pages give them. All of it is needed.
-type Beside struct {
-	Gate   *access.Gate
-	Files  *filesui.Pages
-	Spaces filesui.Spaces
-	Keeper Keeper
-	// Doors are the starts of addresses at which others reach the circle.
-	Doors func(*page.Request) linksui.Doors
+// FrontendDeps is what the other pages give them. All of it is needed.
+type FrontendDeps struct {
+	Gate        *access.Gate
+	Files       *filesui.Pages
+	Spaces      filesui.SpaceOpener
+	BoxSettings BoxSettingsUpdater
+	// BaseURLs are the starts of addresses at which others reach the circle.
+	BaseURLs func(*page.Request) linksui.BaseURLs
 }
 
-// Keeper notes what the keeper of this box decides; *circle.Circle does.
-type Keeper interface {
-	Wish(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
+// BoxSettingsUpdater notes what the keeper of this box decides; *testEnv.Circle does.
+type BoxSettingsUpdater interface {
+	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 }
 
 // Pages are the pages. They are safe for concurrent use.
 type Pages struct {
 	Config
-	Beside
-	photos chan struct{} // has one for each photo in memory
+	FrontendDeps
+	imageSem chan struct{} // has one for each photo in memory
 }
 
 // New returns the pages.
-func New(cfg Config, beside Beside) *Pages {
-	return &Pages{cfg, beside, make(chan struct{}, picturesAtOnce)}
+func New(cfg Config, deps FrontendDeps) *Pages {
+	return &Pages{cfg, deps, make(chan struct{}, maxConcurrentImages)}
 }
 
 // Routes lists what people who are logged in may open, and send.
 func (p *Pages) Routes() map[string]page.Handler {
 	return map[string]page.Handler{
-		"GET /sites":               p.handler((*request).list),
-		"GET /live/sites":          p.handler((*request).liveList),
-		"POST /sites/back":         p.handler((*request).bringBack),
-		"GET /sites/new":           p.handler((*request).newPage),
-		"POST /sites/new":          p.handler((*request).make),
-		"GET /sites/new/{starter}": p.handler((*request).starterPicture),
-		"POST /sites/drop":         p.handler((*request).makeOfDrop),
-		"GET /sites/left":          p.handler((*request).leftPage),
-		"POST /sites/left":         p.handler((*request).handOver),
-		"GET /box/sites":           p.handler((*request).boxPage),
-		"POST /box/sites":          page.Deciding(p.handler((*request).switchSite)),
+		"GET /sites":               p.handler((*request).handleList),
+		"GET /live/sites":          p.handler((*request).handleLiveList),
+		"POST /sites/back":         p.handler((*request).handleRestoreSite),
+		"GET /sites/new":           p.handler((*request).handleCreatePage),
+		"POST /sites/new":          p.handler((*request).handleCreate),
+		"GET /sites/new/{starter}": p.handler((*request).handleStarterImage),
+		"POST /sites/drop":         p.handler((*request).handleCreateFromUpload),
+		"GET /sites/left":          p.handler((*request).handleOrphansPage),
+		"POST /sites/left":         p.handler((*request).handleResolveOrphan),
+		"GET /box/sites":           p.handler((*request).handleBoxSitesPage),
+		"POST /box/sites":          page.WithCommitTimeout(p.handler((*request).handleToggleSite)),
 
-		"GET /site/{site}":        p.handler((*request).open),
-		"POST /site/{site}":       p.within((*inside).step),
-		"POST /site/{site}/begin": p.within((*inside).begin),
-		"POST /site/{site}/drop":  p.within((*inside).newVersion),
-		"GET /site/{site}/pages":  p.within((*inside).pagesPage),
-		"POST /site/{site}/pages": p.within((*inside).removeFile),
-		"POST /site/{site}/back":  p.within((*inside).putBack),
-		"GET /site/{site}/edit":   p.within((*inside).editPage),
-		"GET /site/{site}/who":    p.within((*inside).whoPage),
-		"POST /site/{site}/who":   p.within((*inside).showTo),
-		"POST /site/{site}/link":  p.within((*inside).anotherLink),
-		"GET /site/{site}/more":   p.within((*inside).morePage),
-		"POST /site/{site}/more":  p.within((*inside).change),
+		"GET /site/{site}":        p.handler((*request).handleSite),
+		"POST /site/{site}":       p.siteHandler((*siteRequest).handleOverviewAction),
+		"POST /site/{site}/begin": p.siteHandler((*siteRequest).handleInitializeSite),
+		"POST /site/{site}/drop":  p.siteHandler((*siteRequest).handleUploadVersion),
+		"GET /site/{site}/pages":  p.siteHandler((*siteRequest).handleFileList),
+		"POST /site/{site}/pages": p.siteHandler((*siteRequest).handleRemoveFile),
+		"POST /site/{site}/back":  p.siteHandler((*siteRequest).handleRestoreFile),
+		"GET /site/{site}/edit":   p.siteHandler((*siteRequest).handleEditPage),
+		"GET /site/{site}/who":    p.siteHandler((*siteRequest).handleAudiencePage),
+		"POST /site/{site}/who":   p.siteHandler((*siteRequest).handleSetAudience),
+		"POST /site/{site}/link":  p.siteHandler((*siteRequest).handleRotateLink),
+		"GET /site/{site}/more":   p.siteHandler((*siteRequest).handleSettingsPage),
+		"POST /site/{site}/more":  p.siteHandler((*siteRequest).handleSettingsAction),
 
-		"GET /site/{site}/entries":  p.within((*inside).entriesPage),
-		"POST /site/{site}/entries": p.within((*inside).removeEntries),
+		"GET /site/{site}/entries":  p.siteHandler((*siteRequest).handleEntriesPage),
+		"POST /site/{site}/entries": p.siteHandler((*siteRequest).handleRemoveEntries),
 	}
 }
 
-// Open lists what anybody may send: whose session has ended while they typed gets their text back.
-func (p *Pages) Open() map[string]page.Handler {
-	return map[string]page.Handler{"POST /site/{site}/edit": p.handler((*request).save)}
+// PublicRoutes lists what anybody may send: whose session has ended while they typed gets their text back.
+func (p *Pages) PublicRoutes() map[string]page.Handler {
+	return map[string]page.Handler{"POST /site/{site}/edit": p.handler((*request).handleSave)}
 }
 
 // request is one request to these pages.
@@ -118,118 +118,118 @@ func (p *Pages) handler(fn func(*request) error) page.Handler {
 	return func(q *page.Request) error { return fn(&request{p, q}) }
 }
 
-// inside is a request of a maker about their site.
-type inside struct {
+// siteRequest is a request of a maker about their site.
+type siteRequest struct {
 	*request
 	site  site.Site
 	fs    *space.FS
-	draft draft.Draft
+	draft draft.Publisher
 }
 
-// enter returns space.ErrNotFound for all but its makers.
-func (q *request) enter(name string) (*inside, error) {
-	s, err := q.Sites.Named(name)
+// openSiteAsEditor returns space.ErrNotFound for all but its makers.
+func (q *request) openSiteAsEditor(name string) (*siteRequest, error) {
+	s, err := q.Sites.ByName(name)
 	if err != nil {
 		return nil, err
 	}
-	if !s.MadeBy(q.Who.Account) {
+	if !s.HasEditor(q.User.Account) {
 		return nil, space.ErrNotFound
 	}
-	fs, err := q.Sites.View(q.Who.Account, s.Name)
-	return &inside{q, s, fs, draft.Of(fs)}, err
+	fs, err := q.Sites.EditorView(q.User.Account, s.Name)
+	return &siteRequest{q, s, fs, draft.NewPublisher(fs)}, err
 }
 
-func (p *Pages) within(fn func(*inside) error) page.Handler {
+func (p *Pages) siteHandler(fn func(*siteRequest) error) page.Handler {
 	return p.handler(func(q *request) error {
-		in, err := q.enter(q.R.PathValue("site"))
+		siteReq, err := q.openSiteAsEditor(q.R.PathValue("site"))
 		if errors.Is(err, space.ErrNotFound) {
-			return q.notThere()
+			return q.renderSiteNotFound()
 		}
 		if err != nil {
 			return err
 		}
-		return fn(in)
+		return fn(siteReq)
 	})
 }
 
-// notThere says the same for a site that never was and for one that is not the person's. Makers of one that has ended may bring it back.
-func (q *request) notThere() error {
-	if sp, err := q.Sites.Record(q.Who.Account, q.R.PathValue("site"), circlestate.Care); err == nil && sp.Ended != 0 {
-		q.Tell("/sites", q.endedNote(sp.Name, sp.Title))
+// renderSiteNotFound says the same for a site that never was and for one that is not the person's. Makers of one that has ended may bring it back.
+func (q *request) renderSiteNotFound() error {
+	if sp, err := q.Sites.LookupSpace(q.User.Account, q.R.PathValue("site"), circlestate.PermissionManage); err == nil && sp.DeletedAt != 0 {
+		q.RedirectFlash("/sites", q.siteDeletedFlash(sp.Name, sp.Title))
 		return nil
 	}
 	q.W.WriteHeader(http.StatusNotFound)
-	return q.Show("message", page.Page{Title: q.Say("sites.gone"), Tab: "files", Body: page.Message{
-		Title: q.Say("sites.gone"), Text: q.Say("sites.gone.text"), Link: "/sites", LinkText: q.Say("sites.all")}})
+	return q.Render("message", page.Page{Title: q.Translate("sites.gone"), ActiveTab: "files", Body: page.Message{
+		Title: q.Translate("sites.gone"), Text: q.Translate("sites.gone.text"), Link: "/sites", LinkText: q.Translate("sites.all")}})
 }
 
-// about is what all pages of one site have.
-type about struct{ Name, Title, URL, Hindrance string }
+// siteHeader is what all pages of one site have.
+type siteHeader struct{ Name, Title, URL, UnavailableReason string }
 
-func (q *inside) about() about {
-	return about{q.site.Name, q.site.Title, q.home(), q.hindrance(q.Sites.Ready())}
+func (q *siteRequest) newSiteHeader() siteHeader {
+	return siteHeader{q.site.Name, q.site.Title, q.overviewURL(), q.unavailableReason(q.Sites.CheckCanCommit())}
 }
 
-func (q *inside) home() string { return filesui.LinkToSite(q.site).URL }
+func (q *siteRequest) overviewURL() string { return filesui.NewSiteLink(q.site).URL }
 
-// show answers with a page of the site; an empty heading is for its first one.
-func (q *inside) show(name, heading string, f *page.Form, body any) error {
+// renderSitePage answers with a page of the site; an empty heading is for its first one.
+func (q *siteRequest) renderSitePage(name, heading string, f *page.Form, body any) error {
 	title := q.site.Title
 	if heading != "" {
 		title = heading + ": " + title
 	}
-	return q.Show(name, page.Page{Title: title, Tab: "files", Form: f, Body: body, Style: style})
+	return q.Render(name, page.Page{Title: title, ActiveTab: "files", Form: f, Body: body, ExtraStylesheet: stylesheet})
 }
 
-// names are what friends call people.
-func (q *request) names() map[ident.AccountID]string {
-	people, _ := q.Sites.People() // a list without names is still a list
-	return people.Names
+// userNames are what friends call people.
+func (q *request) userNames() map[ident.AccountID]string {
+	users, _ := q.Sites.Users() // a list without names is still a list
+	return users.DisplayNames
 }
 
-// somebody returns the person of the circle whom a form names, and their name.
-func (q *request) somebody(value string) (ident.AccountID, string, error) {
-	people, err := q.Sites.People()
+// lookupUser returns the person of the circle whom a form names, and their name.
+func (q *request) lookupUser(value string) (ident.AccountID, string, error) {
+	users, err := q.Sites.Users()
 	id := ident.AccountID(value)
-	if err == nil && !slices.Contains(people.Here, id) {
+	if err == nil && !slices.Contains(users.ActiveIDs, id) {
 		err = space.ErrNotFound
 	}
-	return id, people.Names[id], err
+	return id, users.DisplayNames[id], err
 }
 
-// hindrance says why the circle decides nothing about sites just now; it is empty for any other error.
-func (q *request) hindrance(err error) string {
+// unavailableReason says why the circle decides nothing about sites just now; it is empty for any other error.
+func (q *request) unavailableReason(err error) string {
 	switch {
-	case errors.Is(err, sharedspace.ErrApart):
-		return q.Say("sites.apart")
-	case errors.Is(err, space.ErrOldBox):
-		if boxes, _ := q.Files.OldBoxes(q.Request); len(boxes) > 0 {
-			return q.Say("sites.old", "n", len(boxes), "boxes", q.Words.List(boxes))
+	case errors.Is(err, sharedspace.ErrPartitioned):
+		return q.Translate("sites.apart")
+	case errors.Is(err, space.ErrBoxOutdated):
+		if boxes, _ := q.Files.DescribeOutdatedBoxes(q.Request); len(boxes) > 0 {
+			return q.Translate("sites.old", "n", len(boxes), "boxes", q.Translator.JoinList(boxes))
 		}
-		return q.Say("albums.old.soon")
+		return q.Translate("albums.old.soon")
 	}
 	return ""
 }
 
-// why says what was in the way, whatever it was.
-func (q *request) why(err error) string {
-	if why := q.hindrance(err); why != "" {
-		return why
+// errorText says what was in the way, whatever it was.
+func (q *request) errorText(err error) string {
+	if reason := q.unavailableReason(err); reason != "" {
+		return reason
 	}
-	return q.Why(err)
+	return q.ErrorMessage(err)
 }
 
-// done leads on with a note, or back with what was in the way.
-func (q *request) done(err error, back, next string, n page.Note) error {
+// redirectWithResult leads on with a note, or back with what was in the way.
+func (q *request) redirectWithResult(err error, back, next string, n page.Flash) error {
 	switch {
 	case err == nil:
-		q.Tell(next, n)
-	case q.hindrance(err) != "": // the page says why
-		q.Tell(back, page.Note{Bad: true, Text: q.Say("sites.waits")})
+		q.RedirectFlash(next, n)
+	case q.unavailableReason(err) != "": // the page says why
+		q.RedirectFlash(back, page.Flash{IsError: true, Text: q.Translate("sites.waits")})
 	case errors.Is(q.R.Context().Err(), context.Canceled):
 		return err
 	default:
-		q.Tell(back, page.Note{Bad: true, Text: q.Why(err)})
+		q.RedirectFlash(back, page.Flash{IsError: true, Text: q.ErrorMessage(err)})
 	}
 	return nil
 }

@@ -1,0 +1,111 @@
+package account
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"errors"
+	"fmt"
+
+	"golang.org/x/crypto/chacha20poly1305"
+
+	"redhen/provision/ident"
+	"redhen/provision/wire"
+)
+
+// sealedKeeperKey is what an account's SealedKey holds: the seed of the keeper's key,
+// under XChaCha20-Poly1305 and a key made from the password. The public half is
+// bound to it, so that a sealed key cannot be put into another account.
+type sealedKeeperKey struct {
+	Format     uint8     `cbor:"1,keyasint"`
+	KDF        kdfParams `cbor:"2,keyasint"`
+	PublicKey  []byte    `cbor:"3,keyasint"`
+	Nonce      []byte    `cbor:"4,keyasint"`
+	Ciphertext []byte    `cbor:"5,keyasint"`
+}
+
+const additionalDataPrefix = "redhen keeper key\x00"
+
+// NewKeeperKey draws a keeper's key and seals it with the password.
+func (h *Hasher) NewKeeperKey(ctx context.Context, password string) (public ed25519.PublicKey, sealed []byte, err error) {
+	key, err := ident.NewKey(nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	sealed, err = h.encryptKeeperKey(ctx, key, password)
+	return key.Public(), sealed, err
+}
+
+func (h *Hasher) encryptKeeperKey(ctx context.Context, key ident.Key, password string) ([]byte, error) {
+	s := sealedKeeperKey{Format: recordFormatVersion, KDF: h.newKDFParams(), PublicKey: key.Public(), Nonce: make([]byte, chacha20poly1305.NonceSizeX)}
+	rand.Read(s.Nonce)
+	secret, err := h.deriveKey(ctx, s.KDF, password)
+	if err != nil {
+		return nil, err
+	}
+	aead, err := chacha20poly1305.NewX(secret)
+	if err != nil {
+		return nil, fmt.Errorf("account: seal key: %w", err)
+	}
+	s.Ciphertext = aead.Seal(nil, s.Nonce, key.Seed(), s.additionalData())
+	return wire.MustMarshal(s), nil
+}
+
+func (s *sealedKeeperKey) additionalData() []byte {
+	return append([]byte(additionalDataPrefix), s.PublicKey...)
+}
+
+func decodeSealedKey(b []byte) (s sealedKeeperKey, err error) {
+	if err := decodeRecord(b, &s); err != nil {
+		return s, err
+	}
+	if s.Format != recordFormatVersion || len(s.PublicKey) != ed25519.PublicKeySize || len(s.Nonce) != chacha20poly1305.NonceSizeX ||
+		len(s.Ciphertext) != ed25519.SeedSize+chacha20poly1305.Overhead {
+		return s, ErrInvalidRecord
+	}
+	return s, s.KDF.validate()
+}
+
+// DecryptKeeperKey opens what NewKeeperKey sealed. ErrWrongCredentials says that the password is
+// another. Nothing slows down guessing here: for people there is Authenticator.UnlockKeeperKey.
+func (h *Hasher) DecryptKeeperKey(ctx context.Context, sealed []byte, password string) (key ident.Key, err error) {
+	s, err := decodeSealedKey(sealed)
+	if err != nil {
+		return ident.Key{}, err
+	}
+	for _, candidate := range passwordCandidates(password) { // as Check does
+		if key, err = h.decryptWithPassword(ctx, s, candidate); !errors.Is(err, ErrWrongCredentials) {
+			break
+		}
+	}
+	return key, err
+}
+
+func (h *Hasher) decryptWithPassword(ctx context.Context, s sealedKeeperKey, password string) (ident.Key, error) {
+	secret, err := h.deriveKey(ctx, s.KDF, password)
+	if err != nil {
+		return ident.Key{}, err
+	}
+	aead, err := chacha20poly1305.NewX(secret)
+	if err != nil {
+		return ident.Key{}, fmt.Errorf("account: open key: %w", err)
+	}
+	seed, err := aead.Open(nil, s.Nonce, s.Ciphertext, s.additionalData())
+	if err != nil {
+		return ident.Key{}, ErrWrongCredentials
+	}
+	key, err := ident.KeyFromSeed(seed)
+	if err != nil || !key.Public().Equal(ed25519.PublicKey(s.PublicKey)) {
+		return ident.Key{}, ErrInvalidRecord
+	}
+	return key, nil
+}
+
+// ReencryptKeeperKey seals a key again, with another password.
+func (h *Hasher) ReencryptKeeperKey(ctx context.Context, sealed []byte, old, password string) ([]byte, error) {
+	key, err := h.DecryptKeeperKey(ctx, sealed, old)
+	if err != nil {
+		return nil, err
+	}
+	return h.encryptKeeperKey(ctx, key, password)
+}

@@ -1,0 +1,84 @@
+package throttle
+
+import (
+	"maps"
+	"time"
+)
+
+// tokenBucket is so many tries at once, of which one comes back every so often.
+type tokenBucket struct {
+	capacity       int
+	refillInterval time.Duration
+
+	refillTime time.Duration // until all were back, counted from last
+	lastTaken  time.Time
+}
+
+func (r *tokenBucket) timeUntilFull(now time.Time) time.Duration {
+	return max(0, r.refillTime-now.Sub(r.lastTaken).Abs())
+}
+func (r *tokenBucket) takeToken(now time.Time) {
+	r.refillTime, r.lastTaken = r.timeUntilFull(now)+r.refillInterval, now
+}
+func (r *tokenBucket) returnToken() { r.refillTime = max(0, r.refillTime-r.refillInterval) }
+
+func (r *tokenBucket) timeUntilToken(now time.Time) time.Duration {
+	return max(0, r.timeUntilFull(now)-time.Duration(r.capacity-1)*r.refillInterval)
+}
+
+// bucketSet has the rations of those at home, or of those outside; see secret.ration for whom each is.
+type bucketSet struct{ anyCaller, fewFailures, cleanHousehold, cleanSubnet, cleanProvider tokenBucket }
+
+// secretState is what is counted of one secret.
+type secretState struct {
+	homeBuckets, internetBuckets        bucketSet
+	knownAddrBucket, knownBrowserBucket tokenBucket // that are known
+	// Invariant: each entry took from a ration within a day, which bounds their number.
+	failures map[sourceKey]failureCount
+}
+
+func newSecretState() *secretState {
+	hourly := func(capacity int) tokenBucket { return tokenBucket{capacity: capacity, refillInterval: time.Hour} }
+	initial := bucketSet{anyCaller: tokenBucket{capacity: 10, refillInterval: maxBackoff}, fewFailures: hourly(20), cleanHousehold: hourly(50), cleanSubnet: hourly(20), cleanProvider: hourly(20)}
+	return &secretState{homeBuckets: initial, internetBuckets: initial, knownAddrBucket: hourly(20), knownBrowserBucket: hourly(20), failures: map[sourceKey]failureCount{}}
+}
+
+// pickBucket returns the first one that is open to a caller and not used up, or how long it
+// takes until there is one.
+func (s *secretState) pickBucket(c caller, now time.Time) (*tokenBucket, time.Duration) {
+	buckets, networks := &s.internetBuckets, c.networkKeys()
+	if c.onHomeNetwork {
+		buckets = &s.homeBuckets
+	}
+	hasFewerFailures := func(p sourceKey, n int) bool { return s.failures[p].countAt(now) < n }
+	soonest := maxBackoff
+	for _, r := range []struct {
+		*tokenBucket
+		eligible bool
+	}{
+		{&buckets.anyCaller, true},
+		{&buckets.fewFailures, hasFewerFailures(networks[0], freeAttemptsPerSecret)},
+		{&buckets.cleanHousehold, hasFewerFailures(networks[0], 1)},
+		{&buckets.cleanSubnet, hasFewerFailures(networks[1], 2)},
+		{&buckets.cleanProvider, hasFewerFailures(networks[2], 1)},
+		{&s.knownAddrBucket, c.isKnown && hasFewerFailures(c.ownKey(), freeAttemptsPerSecret)},
+		{&s.knownBrowserBucket, c.KnownBrowserID != "" && hasFewerFailures(c.ownKey(), freeAttemptsPerSecret)},
+	} {
+		if !r.eligible {
+			continue
+		}
+		if soonest = min(soonest, r.timeUntilToken(now)); soonest == 0 {
+			return r.tokenBucket, 0
+		}
+	}
+	return nil, soonest
+}
+
+// recordFailure counts a try for its caller, and for the networks that it is in.
+func (s *secretState) recordFailure(c caller, now time.Time) {
+	maps.DeleteFunc(s.failures, func(_ sourceKey, n failureCount) bool { return n.countAt(now) == 0 })
+	networks := c.networkKeys()
+	for _, p := range append(networks[:], c.ownKey()) {
+		s.failures[p] = s.failures[p].incremented(now)
+	}
+}

@@ -1,0 +1,34 @@
+package vault
+
+import (
+	"context"
+	"slices"
+
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// WaitUntilSecretShared waits until every box of the circle can open what is sealed, or ctx ends. The first
+// secret is known to one box alone for a second or two, and would burn with it.
+func (v *Vault) WaitUntilSecretShared(ctx context.Context) {
+	for {
+		changed := v.CircleChanged()
+		s, err := v.readRingState()
+		someBoxMissing := false
+		if err == nil {
+			err = v.cfg.Node.ViewCircleState(func(view circlestate.View) error {
+				r := view.Roster()
+				someBoxMissing = slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return mayReceiveSecret(r, b.ID) && s.newestRing.WrappedSecrets[b.ID] == nil })
+				return nil
+			})
+		}
+		if err != nil || !someBoxMissing {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package appliance
+
+import (
+	"context"
+	"net/http"
+	"path/filepath"
+	"time"
+
+	"redhen/appliance/health/alert"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func (a *Appliance) newAlerter() *alert.Notifier {
+	return alert.New(alert.Config{
+		Box: a.id, Vault: a.public.vault, Leader: a.circleLeader, UserLanguage: a.languagePrefs.Preferred,
+		PublicURL: a.publicURL, StateFile: filepath.Join(a.cfg.Dir, statedir.ReportedAlertsFile), Send: a.cfg.SendMail, HourLength: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
+		Observe: func(ctx context.Context, maxAge time.Duration) (alert.StatusSnapshot, error) {
+			return a.statusMonitor.Observe(ctx, maxAge)
+		},
+		LoadCircle: func() (c alert.CircleInfo, err error) {
+			err = a.node.ViewCircleState(func(v circlestate.View) error {
+				c = alert.ReadCircleInfo(v, a.id)
+				return v.Err()
+			})
+			return c, err
+		},
+	})
+}
+
+// Alerter calls people who do not look at the pages.
+func (a *Appliance) Alerter() *alert.Notifier { return a.alerter }
+
+// publicURL is where the pages are from everywhere, empty while they are not.
+func (a *Appliance) publicURL() string {
+	if names := a.public.domain.HostNames(); len(names) > 0 && a.public.certs.HasValidCert(names[0]) {
+		return "https://" + names[0]
+	}
+	return ""
+}
+
+// userNotifications are what a person's apps show.
+func (a *Appliance) userNotifications(r *http.Request, who ident.AccountID, login string) ([]status.Notification, error) {
+	list, err := a.webServer.Notices(r, who, login)
+	return append(list, a.alerter.ResolvedNotices(who, i18n.FromContext(r.Context()))...), err
+}
+
+// circleLeader is the box that leads the circle's own records, empty while none does.
+func (a *Appliance) circleLeader(ctx context.Context) ident.BoxID {
+	st, _ := a.node.Status(ctx) // a node that does not answer knows of none
+	for _, s := range st.Shards {
+		if s.Shard == ident.CircleShard && !s.Partitioned {
+			return s.Leader
+		}
+	}
+	return ""
+}

@@ -1,0 +1,47 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+)
+
+// The house that leads burns; the next leader tells after a day, whichever box restarts, and a replacement ends it.
+func TestAlert_ReportsLostHouseAndRecoveryOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newAlertEnv(t, "bert", "carl")
+		oak, mill, hill := c.Boxes()[0], c.Boxes()[1], c.Boxes()[2]
+		oak.Destroy()
+		sleepAlertHours(23.5)
+		c.mustHaveEmails("ada")
+		sleepAlertHours(2)
+		c.mustHaveEmails("ada", "Henhouse: Oak Street has not been in reach")
+		c.mustHaveEmails("bert", "Oak Street")
+		t.Log(c.emailsTo("ada")[0].Text, c.emailsTo("bert")[0].Text)
+		for _, b := range []*appliancetest.Box{mill, hill} {
+			b.Stop()
+			b.Start()
+			sleepAlertHours(1.5)
+		}
+		c.StartBox("dale", "Dale Farm", c.Net.AddMachine()).Join(mill, "ada")
+		for _, keeper := range []string{"bert", "carl"} {
+			if _, err := mill.Circle().ReplaceBox(t.Context(), "oak", "dale", keeper, appliancetest.PasswordFor(keeper)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.WaitForReplication(3, 5*time.Minute)
+		sleepAlertHours(3)
+		c.mustHaveEmails("ada", "Oak Street", "It is over.")
+		c.mustHaveEmails("bert", "Oak Street", "Es ist vorbei.")
+		c.mustHaveEmails("zoe") // her files were never in danger
+		t.Log(c.emailsTo("ada")[1].Text)
+		if got := hill.Alerter().ResolvedNotices(c.accountIDs["carl"], nil); len(got) != 1 || !strings.Contains(got[0].Text, "Oak Street has not been in reach") {
+			t.Errorf("the apps are told %+v", got)
+		}
+	})
+}

@@ -1,0 +1,128 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/health/mail"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+)
+
+// alertHour is an hour for those who call keepers: a whole day of whole boxes takes minutes. Package alarm has the true one.
+const alertHour = 12 * time.Second
+
+// fakeMailServer is the mail server of a world.
+type fakeMailServer struct {
+	mu     sync.Mutex
+	isDown bool
+	emails []mail.Message
+}
+
+func (m *fakeMailServer) send(_ context.Context, _ mail.Server, l mail.Message) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.isDown {
+		return mail.ErrServerUnreachable
+	}
+	m.emails = append(m.emails, l)
+	return nil
+}
+
+func (m *fakeMailServer) setDown(down bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.isDown = down
+}
+
+func (m *fakeMailServer) emailsTo(login string) []mail.Message {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(m.emails), func(l mail.Message) bool { return l.To != login+"@example.org" })
+}
+
+// alertEnv is a circle whose people have all said where they are told.
+type alertEnv struct {
+	*appliancetest.Env
+	fakeMailServer
+	accountIDs map[string]ident.AccountID
+}
+
+func newAlertEnv(t *testing.T, keepers ...string) *alertEnv {
+	time.Sleep(30 * 365 * 24 * time.Hour) // to a date that boxes believe
+	c := &alertEnv{accountIDs: map[string]ident.AccountID{}}
+	c.Env = appliancetest.New(t, appliancetest.Config{SendMail: c.send, AlertHour: alertHour})
+	oak := c.StartBox("oak", "Oak Street", c.Net.AddMachine())
+	oak.CreateCircle("Henhouse", "ada")
+	for i, keeper := range keepers {
+		c.StartBox([]string{"mill", "hill"}[i], []string{"Mill Lane", "Hill Top"}[i], c.Net.AddMachine()).Join(oak, keeper)
+	}
+	oak.AddAccount("zoe")
+	c.WaitForReplication(1+len(keepers), 5*time.Minute)
+	server := mail.Server{Host: "smtp.example.org", From: "box@example.org", Password: "corn"}
+	for _, login := range append(keepers, "ada", "zoe") {
+		acc, err := oak.Circle().Account(login)
+		if c.accountIDs[login] = acc.ID; err == nil && login == "ada" {
+			err = oak.Alerter().SetMailServer(t.Context(), acc.ID, server)
+		}
+		ctx := t.Context()
+		if login == "bert" {
+			ctx = i18n.NewContext(ctx, i18n.ForLanguage("de"))
+		}
+		if err != nil || oak.Alerter().SetEmailAddress(ctx, acc.ID, login+"@example.org") != nil {
+			t.Fatalf("%s: %v", login, err)
+		}
+	}
+	c.WaitUntil("all boxes can send", time.Minute, func() bool {
+		return !slices.ContainsFunc(c.Boxes(), func(b *appliancetest.Box) bool { p, _ := b.Alerter().MailSettings(); return p.Host == "" })
+	})
+	return c
+}
+
+func sleepAlertHours(n float64) { time.Sleep(time.Duration(n * float64(alertHour))) }
+
+// mustHaveEmails ends the test unless the subjects of a person's letters are as many, and have these words.
+func (c *alertEnv) mustHaveEmails(login string, subjects ...string) {
+	c.T.Helper()
+	if got := c.emailsTo(login); !slices.EqualFunc(got, subjects, func(l mail.Message, s string) bool { return strings.Contains(l.Subject, s) }) {
+		c.T.Fatalf("%s has %+v; want %q", login, got, subjects)
+	}
+}
+
+// Of two houses the one that is left has no leader. It tells its own keeper once, also across a restart and a mail server
+// that is down, and it is over only when there are two houses again.
+func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newAlertEnv(t, "bert")
+		oak, mill := c.Boxes()[0], c.Boxes()[1]
+		c.setDown(true)
+		mill.Destroy()
+		c.WaitUntil("the page tells of mail that is not sent", 5*alertHour, func() bool { return oak.Alerter().DeliveryFailure(c.accountIDs["ada"]) == mail.ErrServerUnreachable })
+		c.setDown(false)
+		sleepAlertHours(1)
+		c.mustHaveEmails("ada", "No other house is in reach from Oak Street")
+		oak.Stop()
+		oak.Start()
+		sleepAlertHours(3)
+		if err := oak.Circle().TakeOver(t.Context(), []string{"Mill Lane"}, "ada", appliancetest.PasswordFor("ada")); err != nil {
+			t.Fatal(err)
+		}
+		sleepAlertHours(3)
+		c.mustHaveEmails("ada", "No other house")
+		c.StartBox("dale", "Dale Farm", c.Net.AddMachine()).Join(oak, "bert")
+		c.WaitForReplication(2, 5*time.Minute)
+		sleepAlertHours(2)
+		c.mustHaveEmails("ada", "No other house", "It is over.")
+		if sendErr := oak.Alerter().DeliveryFailure(c.accountIDs["ada"]); sendErr != "" {
+			t.Errorf("the page still says: %v", sendErr)
+		}
+	})
+}

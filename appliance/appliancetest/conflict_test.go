@@ -1,0 +1,188 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"context"
+	"encoding/xml"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/dav"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func lookUpAccountID(t *testing.T, b *appliancetest.Box, login string) (id ident.AccountID) {
+	t.Helper()
+	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+		a, _ := v.AccountByName(login)
+		id = a.ID
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+// eventLogFor is the diary as somebody reads it.
+func eventLogFor(t *testing.T, b *appliancetest.Box, login string) string {
+	t.Helper()
+	lines, err := b.StatusMonitor().EventLogFor(lookUpAccountID(t, b, login), i18n.English(), 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprint(lines)
+}
+
+// davClient is a program of ada's, logged in at the WebDAV door of a box.
+type davClient struct {
+	*appliancetest.Box
+	t          *testing.T
+	draftCount int // saved under If-Match before the text
+}
+
+func (s davClient) Authenticate(http.Header, *http.Request) (ident.AccountID, error) {
+	return lookUpAccountID(s.t, s.Box, "ada"), nil
+}
+
+func (davClient) SpaceNames(context.Context, ident.AccountID) ([]string, error) {
+	return []string{"ada"}, nil
+}
+
+// mustRequest sends a request that must get a yes.
+func (s davClient) mustRequest(method, url, body string, header ...string) *httptest.ResponseRecorder {
+	s.t.Helper()
+	r, response := httptest.NewRequestWithContext(s.t.Context(), method, url, strings.NewReader(body)), httptest.NewRecorder()
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+	dav.NewHandler(dav.Config{Auth: s, Spaces: s}).ServeHTTP(response, r)
+	if response.Code/100 != 2 {
+		s.t.Fatalf("%s %s at %s: %d %s", method, url, s.Box.Name, response.Code, response.Body)
+	}
+	return response
+}
+
+// visibleContents returns what all files in all folders say.
+func (s davClient) visibleContents() map[string]bool {
+	var list struct {
+		URLs []string `xml:"response>href"`
+	}
+	if err := xml.Unmarshal(s.mustRequest("PROPFIND", "/dav/ada/", "", "Depth", "infinity").Body.Bytes(), &list); err != nil {
+		s.t.Fatal(err)
+	}
+	texts := map[string]bool{}
+	for _, url := range list.URLs {
+		if !strings.HasSuffix(url, "/") {
+			texts[s.mustRequest("GET", url, "").Body.String()] = true
+		}
+	}
+	return texts
+}
+
+// davOperations are what programs do to a folder that has sub/f. The first six save a text.
+var davOperations = []string{"if-match", "plain", "if-none-match", "by-rename", "by-copy", "move-in", "remove", "remove-folder", "replace-folder", "move", "lock"}
+
+// perform does a deed, and reports whether that has saved the text.
+func (s davClient) perform(operation, dir, text string) bool {
+	file, tempPath := dir+"/sub/f", dir+"-"+s.Box.Name
+	switch operation {
+	case "if-match":
+		for i := s.draftCount; i >= 0; i-- {
+			s.mustRequest("PUT", file, text+strings.Repeat("~", i), "If-Match", s.mustRequest("HEAD", file, "").Header().Get("ETag"))
+		}
+	case "plain":
+		s.mustRequest("PUT", file, text)
+	case "if-none-match":
+		s.mustRequest("PUT", dir+"/sub/new", text, "If-None-Match", "*")
+	case "by-rename":
+		s.mustRequest("PUT", tempPath, text)
+		s.mustRequest("MOVE", tempPath, "", "Destination", file, "Overwrite", "T")
+	case "by-copy":
+		s.mustRequest("PUT", tempPath, text)
+		s.mustRequest("COPY", tempPath, "", "Destination", file, "Overwrite", "T")
+		s.mustRequest("DELETE", tempPath, "")
+	case "move-in":
+		s.mustRequest("PUT", tempPath, text)
+		s.mustRequest("MOVE", tempPath, "", "Destination", dir+"/sub/new", "Overwrite", "F")
+	case "remove":
+		s.mustRequest("DELETE", file, "")
+	case "remove-folder":
+		s.mustRequest("DELETE", dir, "")
+	case "replace-folder":
+		s.mustRequest("MKCOL", tempPath, "")
+		s.mustRequest("MOVE", tempPath, "", "Destination", dir, "Overwrite", "T")
+	case "move":
+		s.mustRequest("MOVE", file, "", "Destination", tempPath)
+	case "lock":
+		s.mustRequest("LOCK", file, `<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>`)
+	}
+	return savesText(operation)
+}
+
+func savesText(operation string) bool { return slices.Contains(davOperations[:6], operation) }
+
+// Rule: whatever a house apart and the others do to the same file, what either has saved last is in a
+// folder at every house afterwards, and its owner alone is told.
+func TestConflict_EveryAcknowledgedWriteStaysVisible(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{})
+		box := func(name string) davClient {
+			return davClient{w.StartBox(name, name+" house", w.Net.AddMachine()), t, 0}
+		}
+		oak, mill, elm := box("oak"), box("mill"), box("elm")
+		oak.CreateCircle("Henhouse", "ada")
+		mill.Join(oak.Box, "bert")
+		elm.Join(oak.Box, "cleo")
+		w.WaitForReplication(3, 5*time.Minute)
+		forEachPair := func(fn func(dir, partitionedOp, majorityOp string)) {
+			for _, partitionedOp := range davOperations {
+				for _, majorityOp := range davOperations {
+					if savesText(partitionedOp) || savesText(majorityOp) {
+						fn("/dav/ada/"+partitionedOp+"_"+majorityOp, partitionedOp, majorityOp)
+					}
+				}
+			}
+		}
+		forEachPair(func(dir, _, _ string) {
+			oak.mustRequest("MKCOL", dir, "")
+			oak.mustRequest("MKCOL", dir+"/sub", "")
+			oak.mustRequest("PUT", dir+"/sub/f", "first")
+		})
+		w.WaitForReplication(3, time.Minute)
+		elm.Machine.SetUnplugged(true)
+		time.Sleep(20 * time.Second)
+		elm.draftCount = 23
+		saved := map[string]bool{}
+		forEachPair(func(dir, partitionedOp, majorityOp string) {
+			saved[dir+" apart"], saved[dir+" together"] = elm.perform(partitionedOp, dir, dir+" apart"), oak.perform(majorityOp, dir, dir+" together")
+		})
+		elm.Crash()
+		elm.Box.Start()
+		w.WaitForReplication(3, 5*time.Minute)
+		for _, s := range []davClient{mill, elm} {
+			visible := s.visibleContents()
+			for text, wasSaved := range saved {
+				if wasSaved && !visible[text] {
+					t.Errorf("at %s in no folder: %s", s.Box.Name, text)
+				}
+			}
+		}
+		time.Sleep(10 * time.Second)
+		for _, want := range []string{"/sub/f (kept at elm house", "“remove-folder_plain”"} {
+			if !strings.Contains(eventLogFor(t, oak.Box, "ada"), want) || strings.Contains(eventLogFor(t, oak.Box, "bert"), want) {
+				t.Errorf("%s is not told, or to others, too: %s", want, eventLogFor(t, oak.Box, "ada"))
+			}
+		}
+	})
+}

@@ -1,0 +1,124 @@
+package corrupt
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/statedir"
+	"redhen/provision/wire"
+)
+
+// leftoverRecipe says how a file comes about that a box at rest does not have.
+type leftoverRecipe struct {
+	sourceKind   string // one for each of yesterday's files of this kind; "": one in all
+	pathTemplate string // {file}, {base}, {stem} and {shard} are of that file; "": the kind's pattern
+	content      string // "": the bytes of that file
+}
+
+func leftoverRecipes() map[string]leftoverRecipe {
+	const quarantineSuffix = statedir.SuffixQuarantined + "1"
+	record := func(fields ...any) string {
+		m := map[int]any{}
+		for i, f := range fields {
+			m[i+1] = f
+		}
+		return string(wire.MustMarshal(m))
+	}
+	return map[string]leftoverRecipe{
+		"log aside":     {sourceKind: "log", pathTemplate: statedir.RaftLogDir + quarantineSuffix + "/{base}"},
+		"key aside":     {sourceKind: "key", pathTemplate: "{file}" + quarantineSuffix},
+		"former":        {sourceKind: "state", pathTemplate: statedir.PreResetDirPrefix + "1999-01-01/{file}"},
+		"numberless":    {content: "this box does not know which numbers it has used\n"},
+		"state aside":   {sourceKind: "state", pathTemplate: "{file}" + quarantineSuffix},
+		"chunk aside":   {sourceKind: "chunk", pathTemplate: path.Join(statedir.ChunksDir, statedir.CorruptChunksDir, "{base}")},
+		"journal aside": {sourceKind: "journal", pathTemplate: "{file}" + quarantineSuffix},
+		"branch aside":  {sourceKind: "state", pathTemplate: "{stem}" + statedir.SuffixBranch + quarantineSuffix},
+		"branch":        {sourceKind: "state", pathTemplate: "{stem}" + statedir.SuffixBranch},
+		"snapshot":      {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixSnapshot + "1"},
+		"received":      {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixReceivedSnapshot + "1"},
+		"rebuilt":       {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixRebuiltState},
+		"theirs":        {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixPeerState},
+		"mine":          {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixPeerState + statedir.SuffixPartialBranch},
+		"lost":          {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixLogLost, content: "the votes of this replica are lost\n"},
+		"reset":         {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixLogReset, content: "\x00\x00\x00\x00\x00\x00\x00\x01"},
+		"era":           {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixPendingEra, content: record(70, 71, 1)},
+		"ended":         {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixSpaceEnded, content: record(1, 0)},
+		"loss":          {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixLossReport, content: "946684800000\n/a file"},
+		"names":         {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixNameIndex, content: "of another day"},
+		"facts":         {pathTemplate: path.Join(statedir.ThumbnailsDir, "0000000000000070"+statedir.SuffixPhotoMetadata), content: "of a space that is gone"},
+		"prints":        {pathTemplate: path.Join(statedir.ThumbnailsDir, "0000000000000070"+statedir.SuffixThumbnails), content: "of a space that is gone"},
+		"last run":      {content: record(1)},
+		"marker":        {content: "of another run"},
+		"torch":         {content: record()},
+		"logins":        {content: record()},
+		"logouts":       {content: record()},
+		"way":           {content: record(70, 1)},
+		"counts":        {content: record()},
+		"tickets":       {content: "\x80"},
+		"copies":        {content: record([]int{})},
+		"condemned":     {sourceKind: "leases"},
+		"pick":          {content: record([]byte("of another parting"))},
+		"drill":         {content: record([]byte("of another circle"))},
+		"relays":        {content: "\n"},
+		"strangers":     {content: "off\n"},
+		"visitors":      {content: "off\n"},
+		"imports":       {content: `[{"account":"of another circle","space":"nobody","stage":"done"}]`},
+		"told":          {content: `{"keeper":"of another circle"}`},
+		"ended links":   {content: "\x00\x00\x00\x00\x00\x00\x00\x70of a link that nobody has made.."},
+		"sent":          {content: `{"sent":1000,"at":"1999-01-01T00:00:00Z"}`},
+		"wish":          {content: `{"domain":"hens.invalid","since":"1999-01-01T00:00:00Z"}`},
+		"seed":          {content: "timezone = \"Europe/Berlin\"\n"},
+		"anew":          {content: "an earlier box: everything of the old circle is removed\n"},
+		"installed":     {content: `{"release":"0.1","number":1}`},
+		"release":       {content: "an update"},
+		"offer":         {content: `{"number":1}`},
+		"update notes":  {content: `{"postponed":"1999-01-01T00:00:00Z"}`},
+		"arriving":      {pathTemplate: path.Join(statedir.UpdatesDir, statedir.IncomingUpdatePrefix+"1"), content: "half an update"},
+		"crash":         {content: "panic: on another day\n"},
+		"socket":        {content: "no socket"},
+	}
+}
+
+// createLeftover leaves files of a kind on the card, as if from another day; none where it does not know how.
+func (c Disk) createLeftover(kind string) (err error) {
+	l, known := leftoverRecipes()[kind]
+	if !known {
+		return nil
+	}
+	k := kindsByName()[kind]
+	if l.pathTemplate == "" {
+		l.pathTemplate = k.Pattern
+	}
+	sources := []string{""}
+	if l.sourceKind != "" {
+		sources = filesOfKind(c.EarlierCopyDir, l.sourceKind)
+	}
+	for _, file := range sources {
+		shard, _, _ := strings.Cut(file, "-")
+		name := strings.NewReplacer("{file}", file, "{base}", path.Base(file), "{stem}", strings.TrimSuffix(file, statedir.SuffixDB), "{shard}", shard).Replace(l.pathTemplate)
+		switch to := filepath.Join(c.Dir, name); {
+		case l.content == "":
+			err = copySparseFile(to, filepath.Join(c.EarlierCopyDir, file))
+		case k.Backup != statedir.NoBackup:
+			err = errors.Join(writeFileWithParents(to, nil), atomicfile.WriteWithBackup(to, []byte(l.content)))
+		default:
+			err = writeFileWithParents(to, []byte(l.content))
+		}
+		if err != nil {
+			return fmt.Errorf("plant %s: %w", kind, err)
+		}
+	}
+	return nil
+}
+
+func kindsByName() map[string]statedir.Kind {
+	kinds := map[string]statedir.Kind{}
+	for _, k := range statedir.Kinds() {
+		kinds[k.Name] = k
+	}
+	return kinds
+}

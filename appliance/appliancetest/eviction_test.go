@@ -1,0 +1,277 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"archive/zip"
+	"encoding/base64"
+	"html"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/health/status"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// evictionNoticeDay is how long a day of a notice takes in these tests.
+const evictionNoticeDay = 24 * 30 * time.Millisecond
+
+// evictionEnv are houses with pages, and an account without a box: zoe, who has a photo.
+type evictionEnv struct {
+	*appliancetest.Env
+	keeperSessions map[*appliancetest.Box]evictionSession
+	photo          []byte
+}
+
+func withEvictionEnv(t *testing.T, n int, fn func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}, EnableWebUI: true, EvictionNoticeHour: evictionNoticeDay / 24})
+		h := evictionEnv{w, map[*appliancetest.Box]evictionSession{}, randomBytes(1, 50_000)}
+		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "ada")
+		for _, names := range [][3]string{{"mill", "Mill Lane", "bert"}, {"hill", "Hill Top", "carl"}}[:n-1] {
+			w.StartBox(names[0], names[1], w.Net.AddMachine()).Join(oak, names[2])
+		}
+		oak.AddAccount("zoe")
+		w.WaitForReplication(n, 5*time.Minute)
+		oak.MustWrite("zoe", "/photo", h.photo)
+		fn(t, h, w.Boxes())
+	})
+}
+
+// evictionSession is somebody who is logged in, and sighted what they were answered.
+type (
+	evictionSession struct {
+		*appliancetest.Browser
+		t     testing.TB
+		login string
+	}
+	evictionPage struct {
+		appliancetest.Response
+		session evictionSession
+	}
+)
+
+func (h evictionEnv) logIn(b *appliancetest.Box, login string) evictionSession {
+	return evictionSession{b.LoggedInBrowser(login), h.T, login}
+}
+
+func (v evictionSession) getPage(path string) evictionPage { return evictionPage{v.Get(path), v} }
+
+func (v evictionSession) postForm(path string, form ...string) evictionPage {
+	return evictionPage{v.Post(path, form...), v}
+}
+
+// clientRequest is a program that was just started: it has the password, and no cookie.
+func (v evictionSession) clientRequest(method, path, body string, header ...string) evictionPage {
+	credentials := base64.StdEncoding.EncodeToString([]byte(v.login + ":" + appliancetest.PasswordFor(v.login)))
+	return evictionPage{v.TargetBox.NewBrowser().Do(method, path, strings.NewReader(body), append(header, "Authorization", "Basic "+credentials)...), v}
+}
+
+func (s evictionPage) plainText() string {
+	return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(s.Body, " "))), " ")
+}
+
+func (s evictionPage) mustContain(texts ...string) evictionPage {
+	s.session.t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(s.plainText(), text) {
+			s.session.t.Fatalf("%s at %s does not read %q in (%d): %s", s.session.login, s.session.TargetBox.Name, text, s.Status, s.plainText())
+		}
+	}
+	return s
+}
+
+func (h evictionEnv) keeperSession(b *appliancetest.Box) evictionSession {
+	if h.keeperSessions[b].Browser == nil {
+		h.keeperSessions[b] = h.logIn(b, b.KeeperLogin)
+	}
+	return h.keeperSessions[b]
+}
+
+// setHostedUsers has a keeper tick all keepers under "My box", and these people.
+func (h evictionEnv) setHostedUsers(b *appliancetest.Box, users ...string) evictionPage {
+	var form []string
+	for _, login := range append(users, "ada", "bert", "carl") {
+		form = append(form, "hold", login)
+	}
+	return h.keeperSession(b).postForm("/box", form...)
+}
+
+func (h evictionEnv) statusReport(box *appliancetest.Box) (status.Report, status.Space) {
+	r, err := box.StatusMonitor().Report(h.T.Context())
+	must(h.T, err)
+	s, _ := r.SpaceByName("zoe")
+	return r, s
+}
+
+// checkAfterDays lets days pass, and checks how many copies are under notice then.
+func (h evictionEnv) checkAfterDays(days time.Duration, box *appliancetest.Box, wantEvictions int) {
+	h.T.Helper()
+	time.Sleep(days * evictionNoticeDay) // simulated
+	if _, s := h.statusReport(box); len(s.Evictions) != wantEvictions || s.Lost {
+		h.T.Fatalf("after %d days: %+v, want %d copies under notice", days, s, wantEvictions)
+	}
+}
+
+// waitUntilSpaceLost waits, for two weeks at most: the circle looks every few seconds, which are days here.
+func (h evictionEnv) waitUntilSpaceLost(box *appliancetest.Box) {
+	h.T.Helper()
+	h.WaitUntil("it is lost", 14*evictionNoticeDay, func() bool { _, s := h.statusReport(box); return s.Lost })
+}
+
+const fingerprintPropfind = `<d:propfind xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns"><d:prop><oc:data-fingerprint/></d:prop></d:propfind>`
+
+func listAsDesktopClient(v evictionSession) evictionPage {
+	return v.clientRequest("PROPFIND", "/remote.php/dav/files/zoe/", fingerprintPropfind, "Depth", "1", "User-Agent", "Mozilla/5.0 (Linux) mirall/3.7.3")
+}
+
+func checkFrontendsReportLostSpace(t *testing.T, zoe evictionSession) {
+	t.Helper()
+	for frontend, response := range map[string]evictionPage{
+		"files":  zoe.getPage("/files/zoe"),
+		"photos": zoe.getPage("/photos"),
+		"WebDAV": zoe.clientRequest("PROPFIND", "/dav/zoe/", "", "Depth", "1"),
+		"upload": zoe.clientRequest("PUT", "/dav/zoe/new", "new"),
+		"app":    listAsDesktopClient(zoe),
+		"phone":  zoe.clientRequest("PROPFIND", "/remote.php/dav/files/zoe/", "", "Depth", "1", "User-Agent", "Mozilla/5.0 (Android) Nextcloud-android/3.29.0"),
+	} {
+		if response.Status != http.StatusServiceUnavailable || !strings.Contains(response.plainText(), "No house has these files any more.") {
+			t.Errorf("%s: %d %.300s", frontend, response.Status, response.plainText())
+		}
+	}
+}
+
+func zipEntryNames(t *testing.T, s evictionPage) (names []string) {
+	z, err := zip.NewReader(strings.NewReader(s.Body), int64(len(s.Body)))
+	must(t, err)
+	for _, f := range z.File {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
+// All refuse zoe. She reads of it after 40 days, has 30 more, and begins anew when a keeper thinks better of it.
+func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
+	withEvictionEnv(t, 2, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
+		oak, mill := boxes[0], boxes[1]
+		zoe := h.logIn(mill, "zoe")
+		before := listAsDesktopClient(zoe).mustContain("redhen").plainText()
+		h.setHostedUsers(oak).mustContain("Your box still keeps the files of The person zoe", "30 days after their owner has read of it, whichever comes first")
+		h.setHostedUsers(mill).mustContain("Your box keeps one of the last copies of the files of The person zoe, against your word")
+		h.keeperSession(mill).getPage("/").mustContain("Your box keeps one of the last copies of the files of The person zoe")
+		h.checkAfterDays(40, oak, 2)
+		if text := zoe.getPage("/").mustContain("All yours will be lost on", "No house will keep your files", "in 30 days", "Download everything").plainText(); strings.Contains(text, "hatch") {
+			t.Errorf("eggs under a notice: %s", text)
+		}
+		zoe.getPage("/files/zoe").mustContain("No house will go on keeping what is here.", "See what to do")
+		if names := zipEntryNames(t, zoe.getPage("/going/zip")); !slices.Contains(names, "zoe/photo") {
+			t.Errorf("everything: %q", names)
+		}
+		h.checkAfterDays(29, oak, 2)
+		if r, _ := h.statusReport(oak); r.Safe != status.VerdictUnsafe {
+			t.Errorf("safe: %s. %s", r.Safe, r.SummaryText)
+		}
+		h.waitUntilSpaceLost(mill)
+		checkFrontendsReportLostSpace(t, zoe)
+		home := zoe.getPage("/").mustContain("All yours is lost", "the notice for the last copy has run out", "Begin anew", "Nothing can be shown")
+		mustRespondWith(t, home.Response, http.StatusOK, "data-lost") // which hides "Add photos"
+		h.keeperSession(oak).getPage("/box").mustContain("They can begin anew once you tick them.")
+		zoe.postForm("/lost/zoe").mustContain("First a house must be willing")
+		if s := h.keeperSession(oak).postForm("/lost/zoe"); s.Status != http.StatusNotFound {
+			t.Errorf("a keeper begins anew for zoe: %d", s.Status)
+		}
+		h.setHostedUsers(oak, "zoe")
+		zoe.postForm("/lost/zoe").mustContain("It has begun anew")
+		if now := listAsDesktopClient(zoe); now.Status != http.StatusMultiStatus || now.plainText() == before || !strings.Contains(now.plainText(), "anew") {
+			t.Errorf("a desktop app that was off meanwhile hears %d %s", now.Status, now.plainText())
+		}
+		mill.MustWrite("zoe", "/new", h.photo)
+		zoe.postForm("/lost/zoe").mustContain("There is nothing to begin anew")
+		oak.MustHaveFile("zoe", "/new", h.photo)
+	})
+}
+
+// A member of zoe's album is told, and begins no notice by reading. A tick ends it; the next one waits 60 days and lasts 30.
+func TestEviction_UnreadNoticeStartsAfterSixtyDays(t *testing.T) {
+	withEvictionEnv(t, 1, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
+		oak := boxes[0]
+		oak.AddAccount("mia")
+		h.createSharedAlbum(oak, "Hens")
+		h.setHostedUsers(oak, "mia")
+		h.checkAfterDays(80, oak, 1)
+		h.setHostedUsers(oak, "mia", "zoe")
+		h.checkAfterDays(20, oak, 0)
+		h.setHostedUsers(oak, "mia")
+		h.keeperSession(oak).getPage("/").mustContain("Your box keeps the last copy of")
+		mia := h.logIn(oak, "mia")
+		mia.getPage("/").mustContain("No house will keep", "Hens", "30 days after their owner has read of it", "Download everything")
+		if names := zipEntryNames(t, mia.getPage("/going/zip")); !slices.Equal(names, []string{"Hens/"}) {
+			t.Errorf("what mia may download: %q", names)
+		}
+		if text := h.keeperSession(oak).getPage("/circle").mustContain("albums of The person zoe").plainText(); strings.Contains(text, "Hens ") {
+			t.Errorf("a keeper reads the title: %s", text)
+		}
+		h.checkAfterDays(89, oak, 1)
+		oak.MustHaveFile("zoe", "/photo", h.photo)
+		h.waitUntilSpaceLost(oak)
+		mia.getPage("/circle").mustContain("none was willing to keep them")
+	})
+}
+
+// createSharedAlbum makes an album of zoe's, with mia in it.
+func (h evictionEnv) createSharedAlbum(box *appliancetest.Box, title string) {
+	zoe, err := box.Circle().Account("zoe")
+	must(h.T, err)
+	mia, err := box.Circle().Account("mia")
+	must(h.T, err)
+	s := circlestate.Space{ID: 700, Name: circlestate.AlbumName(700), Title: title, Owner: zoe.ID, Members: []circlestate.Member{{Account: mia.ID, Permission: circlestate.PermissionView}}}
+	initialReplicas, err := box.Node().InitialReplicas(s.ID, s.Owner, 0)
+	must(h.T, err)
+	_, err = box.Node().ProposeCommand(h.T.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: s, Replicas: initialReplicas}})
+	must(h.T, err)
+}
+
+// Two keepers refuse zoe, their notice runs out, and the third house is given up: all are told each time. She begins anew,
+// and when that box comes home, so do her files.
+func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
+	withEvictionEnv(t, 3, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
+		oak, mill, hill := boxes[0], boxes[1], boxes[2]
+		zoe, hillID := h.logIn(oak, "zoe"), hill.ID()
+		h.setHostedUsers(oak)
+		h.WaitUntil("the first copy goes at once", time.Minute, func() bool { _, s := h.statusReport(oak); return s.CompleteCopies == 2 })
+		h.setHostedUsers(mill)
+		zoe.getPage("/").mustContain("Backed up in 2 houses.", "only Hill Top keeps it", "The copy at Mill Lane is removed on", "in 30 days")
+		h.WaitUntil("one house is left", time.Minute, func() bool { _, s := h.statusReport(oak); return s.CompleteCopies == 1 && s.LastHouse != "" })
+		time.Sleep(10 * time.Second) // simulated; Mill Lane hears that it is counted no more
+		zoe.getPage("/").mustContain("All yours is in one house only: Hill Top.")
+
+		hill.Machine.SetUnplugged(true)
+		time.Sleep(15 * time.Second)
+		h.keeperSession(oak).getPage("/circle/gone?box=hill").mustContain("Hill Top may have the only copy of the files of The person zoe")
+		for _, b := range boxes[:2] {
+			h.keeperSession(b).postForm("/circle/gone", "box", "hill", "confirm", "Hill Top", "password", appliancetest.PasswordFor(b.KeeperLogin))
+		}
+		h.waitUntilSpaceLost(oak)
+		checkFrontendsReportLostSpace(t, zoe)
+		h.setHostedUsers(oak, "zoe")
+		h.setHostedUsers(mill, "zoe")
+		zoe.getPage("/lost/zoe").mustContain("If the old box does come back")
+		zoe.postForm("/lost/zoe").mustContain("It has begun anew")
+		oak.MustWrite("zoe", "/new", h.photo)
+
+		hill.Machine.SetUnplugged(false)
+		h.WaitUntil("somebody lets it in", 5*time.Minute, func() bool {
+			return slices.ContainsFunc(boxes, func(b *appliancetest.Box) bool { return b.Rejoiner().Approve(t.Context(), hillID) == nil })
+		})
+		oak.WaitForFile("zoe", "/photo", h.photo, 5*time.Minute)
+		hill.WaitForFile("zoe", "/new", h.photo, 5*time.Minute)
+	})
+}

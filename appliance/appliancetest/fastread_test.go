@@ -1,0 +1,42 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/provision/statedir"
+	"redhen/raftnode"
+)
+
+func TestFailFastRead_DoesNotWaitForOfflineBoxes(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		c.oak.MustWrite("ada", "/egg", bytes.Repeat([]byte("egg"), 50_000))
+		time.Sleep(10 * time.Second)
+		readAfterLosingChunk := func() error {
+			chunks, err := filepath.Glob(filepath.Join(c.oak.StateDir, statedir.ChunksDir, "??", "*"))
+			if err != nil || len(chunks) != 1 || os.Remove(chunks[0]) != nil {
+				t.Fatal(chunks, err)
+			}
+			_, err = c.oak.TryRead(raftnode.WithFailFast(t.Context()), "ada", "/egg")
+			return err
+		}
+		c.mill.Crash()
+		time.Sleep(10 * time.Second)
+		if err := readAfterLosingChunk(); err != nil {
+			t.Fatalf("one friend has it: %v", err)
+		}
+		c.hill.Crash()
+		time.Sleep(10 * time.Second)
+		start := time.Now()
+		if err := readAfterLosingChunk(); !errors.Is(err, space.ErrContentUnavailable) || time.Since(start) > 0 {
+			t.Errorf("got %v after %s, want ErrOwed at once", err, time.Since(start))
+		}
+	})
+}

@@ -1,0 +1,272 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/circle"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/pair"
+	"redhen/provision/ticket"
+	"redhen/provision/wire"
+)
+
+// joinRefusalEnv is a circle, another circle, and a box that is in none.
+type joinRefusalEnv struct {
+	*appliancetest.Env
+	oak, fox, pond *appliancetest.Box
+}
+
+// joinRefusalCase is one way of asking that must be refused.
+type joinRefusalCase struct {
+	name             string
+	joiner           func(s joinRefusalEnv) *appliancetest.Box // who asks; nil = pond
+	editLocation     func(*circle.BoxLocation)
+	login            string                        // of the keeper; "" = pia
+	password         string                        // the password; "" = that of the keeper
+	makeTicket       func(s joinRefusalEnv) string // the ticket
+	afterStart       func(t *testing.T, s joinRefusalEnv, a *appliancetest.JoinAttempt)
+	wantCode         string   // of circle.Explain
+	refusedByInviter bool     // it is the inviter who refuses
+	allowedChanges   []string // what may have changed at the inviter, the beginnings of names
+}
+
+func joinRefusalCases() []joinRefusalCase {
+	invite := func(s joinRefusalEnv) string { return s.oak.CreateTicket() }
+	return []joinRefusalCase{
+		{name: "nonsense", makeTicket: func(joinRefusalEnv) string { return "hello, may I come in?" }, wantCode: "no-ticket"},
+		{name: "nothing", makeTicket: func(joinRefusalEnv) string { return "" }, wantCode: "no-ticket"},
+		{name: "a line cut short", makeTicket: func(s joinRefusalEnv) string { return s.oak.CreateTicket()[:60] }, wantCode: "incomplete-ticket"},
+		{name: "too late", makeTicket: expiredTicket, wantCode: "expired", refusedByInviter: true},
+		{name: "taken back", makeTicket: revokedTicket, wantCode: "revoked", refusedByInviter: true},
+		{name: "burnt", makeTicket: lockedOutTicket, wantCode: "burnt", refusedByInviter: true},
+		{name: "never made", makeTicket: forgedTicket, wantCode: "unknown-ticket", refusedByInviter: true},
+		{name: "in a circle already", joiner: func(s joinRefusalEnv) *appliancetest.Box { return s.fox }, makeTicket: invite, wantCode: "in-circle"},
+		{name: "said no", makeTicket: invite, afterStart: rejectPendingJoin, wantCode: "rejected", refusedByInviter: true},
+		{name: "taken back while waiting", makeTicket: invite, afterStart: revokePendingTicket, wantCode: "revoked", refusedByInviter: true, allowedChanges: []string{"tickets"}},
+		{name: "box of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.Box = "Oak" }, wantCode: "name-taken", refusedByInviter: true},
+		{name: "house of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.House = "OAK STREET" }, wantCode: "house-there"},
+		{name: "no such house", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.ExistingHouse = true }, wantCode: "no-house"},
+		{name: "no name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.Box = " " }, wantCode: "bad-name"},
+		{name: "account of that name", makeTicket: invite, login: "ada", password: "hens like old ada", wantCode: "login-there", allowedChanges: []string{"tickets"}},
+		{name: "of a circle that the inviter left", makeTicket: formerCircleTicket, wantCode: "wrong-circle", refusedByInviter: true},
+		{name: "used", makeTicket: usedTicket, wantCode: "used", refusedByInviter: true},
+	}
+}
+
+func expiredTicket(s joinRefusalEnv) string {
+	text := s.oak.CreateTicket()
+	time.Sleep(11 * time.Minute)
+	return text
+}
+
+func mustParseTicket(s joinRefusalEnv, text string) ticket.Ticket {
+	t, err := ticket.Parse(text)
+	if err != nil {
+		s.T.Fatal(err)
+	}
+	return t
+}
+
+func revokedTicket(s joinRefusalEnv) string {
+	text := s.oak.CreateTicket()
+	if err := s.oak.Circle().Inviter().Revoke(mustParseTicket(s, text).ID()); err != nil {
+		s.T.Fatal(err)
+	}
+	return text
+}
+
+// usedTicket has another box come first.
+func usedTicket(s joinRefusalEnv) string {
+	text := s.oak.CreateTicket()
+	first := s.StartBox("first", "First House", s.Net.AddMachine())
+	a := first.StartJoin(text, "fay")
+	a.WaitUntilPending(s.oak)
+	if err := s.oak.Circle().Inviter().Approve(context.Background(), first.ID()); err != nil {
+		s.T.Fatal(err)
+	}
+	if err := a.WaitForResult(); err != nil {
+		s.T.Fatal(err)
+	}
+	s.WaitForReplication(2, 2*time.Minute)
+	time.Sleep(3 * time.Minute) // links have settled, and the new copies are noted
+	return text
+}
+
+// formerCircleTicket has the inviter's box begin another circle with the old key and tickets.
+func formerCircleTicket(s joinRefusalEnv) string {
+	text := s.oak.CreateTicket()
+	s.oak.Stop()
+	entries, err := os.ReadDir(s.oak.StateDir)
+	if err != nil {
+		s.T.Fatal(err)
+	}
+	for _, e := range entries {
+		if name := e.Name(); name != "box.key" && name != "tickets" {
+			if err := os.RemoveAll(filepath.Join(s.oak.StateDir, name)); err != nil {
+				s.T.Fatal(err)
+			}
+		}
+	}
+	s.oak.Start()
+	s.oak.CreateCircle("Second Try", "ada")
+	return text
+}
+
+// forgedTicket is a secret of another circle that is said to be of this one.
+func forgedTicket(s joinRefusalEnv) string {
+	theirs, ours := mustParseTicket(s, s.fox.CreateTicket()), mustParseTicket(s, s.oak.CreateTicket())
+	forged, err := ticket.New(ours.Inviter, theirs.Secret, ours.Addrs, nil)
+	if err != nil {
+		s.T.Fatal(err)
+	}
+	return forged.Text()
+}
+
+func rejectPendingJoin(t *testing.T, s joinRefusalEnv, a *appliancetest.JoinAttempt) {
+	a.WaitUntilPending(s.oak)
+	if err := s.oak.Circle().Inviter().Reject(s.pond.ID()); err != nil {
+		t.Error(err)
+	}
+}
+
+func revokePendingTicket(t *testing.T, s joinRefusalEnv, a *appliancetest.JoinAttempt) {
+	a.WaitUntilPending(s.oak)
+	inviter := s.oak.Circle().Inviter()
+	if err := inviter.Revoke(inviter.PendingJoins()[0].TicketID); err != nil {
+		t.Error(err)
+	}
+}
+
+// lockedOutTicket has a thief, who saw the ticket's name but not its secret, try it five times.
+func lockedOutTicket(s joinRefusalEnv) string {
+	text := s.oak.CreateTicket()
+	t := mustParseTicket(s, text)
+	guesser := p2ptest.StartBox(s.T, s.Net.AddMachine(), p2p.Config{Key: newRandomKey(s.T)})
+	defer guesser.Stop()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	to := p2p.PairingTarget{Box: t.Inviter, Addrs: t.Addrs}
+	for range 5 {
+		if err := guesser.ConnectPartner(ctx, to); err != nil {
+			s.T.Fatal(err)
+		}
+		st, err := guesser.Open(ctx, t.Inviter, pair.Protocol)
+		if err != nil {
+			s.T.Fatal(err)
+		}
+		sendWrongProof(s.T, st, t.ID())
+	}
+	return text
+}
+
+// sendWrongProof goes through the protocol with a proof that is no better than a guess.
+func sendWrongProof(t testing.TB, s p2p.Stream, id string) {
+	defer s.Reset()
+	type hello struct {
+		Version int      `cbor:"1,keyasint"`
+		Ticket  string   `cbor:"2,keyasint"`
+		Nonce   [16]byte `cbor:"3,keyasint"`
+	}
+	var challenge, refusal map[int]any
+	for _, err := range []error{
+		wire.Write(s, hello{Version: 2, Ticket: id}), wire.Read(s, 4<<10, &challenge),
+		wire.Write(s, map[int]any{1: make([]byte, 32), 2: "ada"}), wire.Read(s, 4<<10, &refusal),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, isRefusal := refusal[1]; !isRefusal {
+		t.Errorf("a wrong proof is answered with %v", refusal)
+	}
+}
+
+func newRandomKey(t testing.TB) ident.Key {
+	t.Helper()
+	k, err := ident.NewKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+// Whatever is wrong with an invite: a sentence for the person, one line in the log
+// of either box, and neither box has changed.
+func TestJoin_RefusalsAreExplainedAndChangeNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		s := joinRefusalEnv{Env: w, oak: w.StartBox("oak", "Oak Street", w.Net.AddMachine()), fox: w.StartBox("fox", "Fox Hole", w.Net.AddMachine())}
+		s.oak.CreateCircle("Henhouse", "ada")
+		s.fox.CreateCircle("Foxes", "fritz")
+		s.pond = w.StartBox("pond", "Pond Side", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		time.Sleep(2 * time.Minute) // the founders have noted their first copies
+		for _, c := range joinRefusalCases() {
+			for _, problem := range runJoinRefusalCase(t, s, c) {
+				t.Errorf("%s: %s", c.name, problem)
+			}
+		}
+		s.pond.Join(s.oak, "pia") // refusals are no obstacle to doing it right
+	})
+}
+
+// runJoinRefusalCase has somebody try, and lists what is not as it should be.
+func runJoinRefusalCase(t *testing.T, s joinRefusalEnv, c joinRefusalCase) (problems []string) {
+	joiningBox := s.pond
+	if c.joiner != nil {
+		joiningBox = c.joiner(s)
+	}
+	text := c.makeTicket(s)
+	place, login := joiningBox.Location(), cmp.Or(c.login, "pia")
+	if c.editLocation != nil {
+		c.editLocation(&place)
+	}
+	time.Sleep(10 * time.Second) // what was under way is on disk
+	joinerBefore, oakBefore := joiningBox.TakeSnapshot(), s.oak.TakeSnapshot()
+	joinerLog, oakLog := joiningBox.Log.LinesFromNow(), s.oak.Log.LinesFromNow()
+
+	user := appliancetest.UserFor(login)
+	user.Password = cmp.Or(c.password, user.Password)
+	a := joiningBox.StartJoinAs(text, place, user)
+	if c.afterStart != nil {
+		c.afterStart(t, s, a)
+	}
+	err := a.WaitForResult()
+	explanation, ok := circle.Explain(err)
+	if !ok || explanation.Code != c.wantCode || !strings.HasSuffix(explanation.English, ".") {
+		problems = append(problems, fmt.Sprintf("got %v, explained as %q (%s); want %s", err, explanation.English, explanation.Code, c.wantCode))
+	}
+	t.Logf("%s: %s", c.name, explanation.English)
+	time.Sleep(10 * time.Second)
+
+	if lines := joinerLog("level=INFO"); len(lines) != 1 || !strings.Contains(lines[0], "circle not joined") {
+		problems = append(problems, fmt.Sprintf("the asker's log: %q", lines))
+	}
+	refusals := len(oakLog("box refused", joiningBox.ID().Short()))
+	if lines := oakLog("level=INFO"); len(lines) != refusals || c.refusedByInviter != (refusals == 1) {
+		problems = append(problems, fmt.Sprintf("the inviter's log: %q", lines))
+	}
+	if changed := joiningBox.TakeSnapshot().ChangesSince(joinerBefore); len(changed) > 0 {
+		problems = append(problems, fmt.Sprintf("changed at the asker: %q", changed))
+	}
+	changed := slices.DeleteFunc(s.oak.TakeSnapshot().ChangesSince(oakBefore), func(n string) bool {
+		return slices.ContainsFunc(c.allowedChanges, func(p string) bool { return strings.HasPrefix(n, p) })
+	})
+	if len(changed) > 0 {
+		problems = append(problems, fmt.Sprintf("changed at the inviter: %q", changed))
+	}
+	return problems
+}

@@ -1,0 +1,76 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+)
+
+// Rule: a box without its journals loses nothing; where all copies have lost the last write, it is named.
+func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{})
+		oak, mill := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "ada")
+		mill.Join(oak, "bert")
+		w.WaitForReplication(2, 5*time.Minute)
+		mill.Stop()
+		time.Sleep(30 * time.Second)
+		restart := func(want status.FaultCode) []status.Fault {
+			oak.Start()
+			time.Sleep(time.Minute)
+			oak.MustHaveFile("ada", "/first.txt", []byte("one"))
+			r, err := oak.StatusMonitor().Report(t.Context())
+			if err != nil || !slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == want }) {
+				t.Fatalf("no %s in %+v, %v", want, r.Faults, err)
+			}
+			return r.Faults
+		}
+		oak.MustWrite("ada", "/first.txt", []byte("one"))
+		oak.Crash()
+		if err := os.RemoveAll(filepath.Join(oak.StateDir, statedir.JournalsDir)); err != nil {
+			t.Fatal(err)
+		}
+		restart(status.CodeJournalRepaired)
+
+		oak.MustWrite("ada", "/last.txt", []byte("will rot"))
+		oak.Crash()
+		for _, pattern := range []string{statedir.JournalsDir + "/*", "*/*" + statedir.SuffixJournal} {
+			files, _ := filepath.Glob(filepath.Join(oak.StateDir, pattern))
+			for _, file := range files {
+				b, _ := os.ReadFile(file)
+				if err := os.WriteFile(file, bytes.ReplaceAll(b, []byte("will rot"), []byte("will not")), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		for _, f := range restart(status.CodeJournalDamaged) {
+			if strings.Contains(f.DataLoss, "Nothing is lost") {
+				t.Errorf("%s says: %s", f.Code, f.DataLoss)
+			}
+		}
+		for _, isOwner := range []bool{true, false} {
+			message := status.DescribeQuarantined(i18n.English(), oak.Node().QuarantinedJournals(), func(ident.ShardID) bool { return isOwner })
+			if !strings.Contains(message, "At least one change") || strings.Contains(message, "last.txt") != isOwner {
+				t.Errorf("to the owner (%v): %s", isOwner, message)
+			}
+		}
+		oak.Stop() // before any diary could be written
+		oak.Start()
+		mill.Start()
+		w.WaitUntil("the owner is told", 2*time.Minute, func() bool { return strings.Contains(eventLogFor(t, mill, "ada"), "last.txt") })
+	})
+}

@@ -1,0 +1,104 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/health/degraded"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/statedir"
+)
+
+// checkRecoveryFromLostFiles has a box start without some files while its line is down. It says so, and is whole again with the line.
+func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, names ...string) {
+	t, path, body := w.T, "/"+time.Now().Format("150405"), randomBytes(byte(len(names)), 100<<10)
+	b.MustWrite(b.KeeperLogin, path, body)
+	w.WaitForReplication(len(w.Boxes()), time.Minute)
+	id, shards := b.ID(), len(b.ShardIDs())
+	b.Stop()
+	for _, name := range names {
+		if err := os.RemoveAll(filepath.Join(b.StateDir, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	logged := b.Log.LinesFromNow()
+	b.Start()
+	b.Machine.SetUnplugged(true)
+	time.Sleep(10 * time.Second) // simulated
+	if a := b.BoxInfo(); a.DegradedReason.Code != degraded.CodeNoCircleState || a.ClaimCode != "" || a.ID != id {
+		t.Errorf("without %q: %+v", names, a)
+	}
+	offlinePeers := w.Boxes()[2:] // one friend is enough to let people in
+	for _, o := range offlinePeers {
+		o.Machine.SetUnplugged(true)
+	}
+	b.Machine.SetUnplugged(false)
+	w.WaitUntil("it has its records", 3*time.Minute, func() bool { return b.BoxInfo().Claimed })
+	b.WaitForFile(b.KeeperLogin, path, body, time.Minute)
+	for _, o := range offlinePeers {
+		o.Machine.SetUnplugged(false)
+	}
+	w.WaitForReplication(len(w.Boxes()), 5*time.Minute)
+	b.MustHaveFile(b.KeeperLogin, path, body)
+	if got := len(logged("replica begins anew")) + len(logged("state fetched again")) + len(logged("state restored")); got < shards {
+		t.Errorf("without %q: %d of %d replicas knew that they had voted before", names, got, shards)
+	}
+}
+
+func TestRecovery_OneOfThreeBoxesLosesAllStates(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir)
+		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir, statedir.RaftLogDir, statedir.NameplateFile, statedir.KeyFile)
+	})
+}
+
+func withFounderAndNewBox(t *testing.T, fn func(w *appliancetest.Env, oak, mill *appliancetest.Box)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		oak, mill := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "ada")
+		fn(w, oak, mill)
+	})
+}
+
+func TestRecovery_OneOfTwoBoxesLosesAllStates(t *testing.T) {
+	withFounderAndNewBox(t, func(w *appliancetest.Env, oak, mill *appliancetest.Box) {
+		mill.Join(oak, "bert")
+		w.WaitForReplication(2, 5*time.Minute)
+		checkRecoveryFromLostFiles(w, oak, statedir.ShardsDir, statedir.RaftLogDir, statedir.MembersFile, statedir.MembersFile+statedir.SuffixNew)
+		checkRecoveryFromLostFiles(w, mill, statedir.ShardsDir)
+	})
+}
+
+// Rule: a box that was let in, and went off before the records came, is not damaged. Its invite
+// may be all that tells it where the others are.
+func TestJoin_ResumesAfterCrashBeforeCircleState(t *testing.T) {
+	withFounderAndNewBox(t, func(w *appliancetest.Env, oak, mill *appliancetest.Box) {
+		ticket := oak.CreateTicket()
+		attempt := mill.StartJoin(ticket, "bert")
+		attempt.WaitUntilPending(oak)
+		if err := oak.Circle().Inviter().Approve(w.T.Context(), mill.ID()); err != nil {
+			w.T.Fatal(err)
+		}
+		for len(mill.Log.Lines("replica begins")) == 0 {
+			time.Sleep(time.Millisecond) // simulated
+		}
+		attempt.Cancel()
+		for range 2 {
+			mill.Crash()
+			mill.Start()
+			if a := mill.BoxInfo(); !a.DegradedReason.IsZero() || a.Claimed {
+				w.T.Errorf("after the cut: %+v", a)
+			}
+		}
+		if err := mill.StartJoin(ticket, "bert").WaitForResult(); err != nil || !mill.BoxInfo().Claimed {
+			w.T.Errorf("it asks again: %v", err)
+		}
+	})
+}

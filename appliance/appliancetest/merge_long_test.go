@@ -1,0 +1,125 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/circle/circlemerge"
+)
+
+// A circle of three houses comes. Each keeper rules their own box; one box is switched off through all of it, and is
+// given up before it is back, with a file that it alone has.
+func TestMerge_CircleOfThreeHouses(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+		hill, pond := w.StartBox("hill", "Hill Road", w.Net.AddMachine()), w.StartBox("pond", "Pond Way", w.Net.AddMachine())
+		hill.Join(mill, "carl")
+		pond.Join(mill, "dora")
+		oak.Stop()
+		w.WaitForReplication(3, 3*time.Minute)
+		oak.Start()
+		pond.Machine.SetUnplugged(true)
+		time.Sleep(15 * time.Second)
+		if a := pond.MustWrite("dora", "/alone.txt", []byte("waits in a journal")); a.Copies != 1 {
+			t.Fatalf("kept in %d houses", a.Copies)
+		}
+		pond.Crash()
+
+		agree := func(box *appliancetest.Box, login string) {
+			v := newMergeSession(w, box, login)
+			v.GetPage("/").MustContain("Your box comes along only if you agree")
+			v.PostForm("/circle/joining/yes", "into", string(oak.Circle().Roster().Circle()), "password", appliancetest.PasswordFor(login)).MustContain("You have agreed")
+		}
+		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		waitForMergePageText(w, newMergeSession(w, hill, "carl"), "/circle/joining", "Hens has said yes").MustContain("In their circle that is The person ada", "I agree")
+		newMergeSession(w, hill, "carl").PostForm("/circle/joining/no").MustContain("The person carl has called it off")
+		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		agree(hill, "carl")
+		oak.Crash() // the yes outlasts that, and the ten minutes of an invite
+		oak.Start()
+		time.Sleep(70 * time.Second)
+		newMergeSession(w, mill, "bert").GetPage("/circle/joining").MustContain("Who still has to agree, for their own box: The person dora")
+		if n := len(oak.Circle().Roster().Members()); n != 1 {
+			t.Fatalf("%d boxes without all keepers' word", n)
+		}
+		agree(hill, "dora")
+		restartIntoMergedCircle(w, mill, oak)
+		restartIntoMergedCircle(w, hill, oak)
+		w.WaitUntil("the box is given up", 2*time.Minute, func() bool {
+			_, err1 := oak.Circle().DeclareLost(t.Context(), "pond", "ada", appliancetest.PasswordFor("ada"))
+			_, err2 := oak.Circle().DeclareLost(t.Context(), "pond", "bert", appliancetest.PasswordFor("bert"))
+			return errors.Join(err1, err2) == nil
+		})
+
+		pond.Start()
+		waitForMergePageText(w, newMergeSession(w, pond, "dora"), "/", "Your circle has joined Hens")
+		w.WaitUntil("it is let in", time.Minute, func() bool {
+			return mill.Rejoiner().Approve(t.Context(), pond.ID()) == nil || hill.Rejoiner().Approve(t.Context(), pond.ID()) == nil
+		})
+		restartIntoMergedCircle(w, pond, oak)
+		oak.WaitForFile("dora", "/alone.txt", []byte("waits in a journal"), 2*time.Minute)
+		w.WaitForReplication(3, 3*time.Minute)
+	})
+}
+
+// After ten minutes without a word from the other circle, a keeper may have this one go on as it was.
+func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		for mill.MergeCoordinator().Status().Stage != circlemerge.StageTransferring {
+			time.Sleep(5 * time.Millisecond)
+		}
+		oak.Destroy()
+		time.Sleep(11 * time.Minute)
+		bert := newMergeSession(w, mill, "bert")
+		bert.GetPage("/circle/joining").MustContain("That takes too long", "Call it off")
+		bert.PostForm("/circle/joining/no").MustContain("Ducks does not join Hens")
+		mill.AddAccount("late")
+	})
+}
+
+// Two houses have parted, and Zoe wrote on both sides. They become one again, and she has all of it.
+func TestMerge_ReunitesSplitCircle(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		oak, mill := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+		mill.Join(oak, "bert")
+		oak.AddAccount("zoe")
+		oak.MustWrite("zoe", "/before.jpg", randomBytes(1, 100_000))
+		w.WaitForReplication(2, 3*time.Minute)
+		bert := newMergeSession(w, mill, "bert")
+		bert.PostForm("/circle/part", "box", string(mill.ID()), "anyway", "yes", "password", appliancetest.PasswordFor("bert"))
+		w.WaitUntil("a circle of its own", 3*time.Minute, func() bool {
+			time.Sleep(5 * time.Second)
+			bert.PostForm("/box/out/own", "circle", "Ducks", "password", appliancetest.PasswordFor("bert"))
+			return mill.Circle().Roster().Name() == "Ducks"
+		})
+		time.Sleep(30 * time.Second)
+		oak.MustWrite("zoe", "/hens.jpg", randomBytes(2, 100_000))
+		mill.MustWrite("zoe", "/ducks.jpg", randomBytes(3, 100_000))
+
+		invite := oak.CreateTicket()
+		newMergeSession(w, mill, "bert").PostForm("/circle/join", "ticket", invite).MustContain("You were one circle before", "is then removed on both", "Choices of a side end")
+		requestMerge(w, mill, oak, invite, "yes")
+		restartIntoMergedCircle(w, mill, oak)
+		mill.MustHaveFile("zoe", "/ducks.jpg", randomBytes(3, 100_000))
+		for _, b := range []*appliancetest.Box{oak, mill} {
+			for i, path := range []string{"/before.jpg", "/hens.jpg", "/ducks.jpg"} {
+				b.WaitForFile("zoe", path, randomBytes(byte(i+1), 100_000), 2*time.Minute)
+			}
+		}
+		w.WaitForReplication(2, 3*time.Minute)
+		for _, b := range []*appliancetest.Box{oak, mill} {
+			newMergeSession(w, b, "zoe").GetPage("/").MustContain("The two sides are one circle again", "Removed files")
+		}
+		if accounts, _ := oak.Circle().Accounts(); len(accounts) != 3 {
+			t.Errorf("%d people, want each once", len(accounts))
+		}
+	})
+}

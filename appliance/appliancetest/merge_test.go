@@ -1,0 +1,260 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"context"
+	"crypto/md5"
+	"errors"
+	"fmt"
+	"html"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/circlemerge"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func withWebEnv(t *testing.T, scenario func(t *testing.T, w *appliancetest.Env)) {
+	synctest.Test(t, func(t *testing.T) {
+		scenario(t, appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Net: p2ptest.Config{Latency: 20 * time.Millisecond}}))
+	})
+}
+
+// mergeSession is somebody who is logged in at a box of either circle.
+type mergeSession struct {
+	env     *appliancetest.Env
+	browser *appliancetest.Browser
+}
+
+func newMergeSession(w *appliancetest.Env, box *appliancetest.Box, login string) mergeSession {
+	return mergeSession{w, box.LoggedInBrowser(login)}
+}
+
+func (s mergeSession) GetPage(path string) responsePage {
+	return responsePage{s.env, s.browser.Get(path)}
+}
+
+func (s mergeSession) PostForm(path string, fields ...string) responsePage {
+	return responsePage{s.env, s.browser.Post(path, fields...)}
+}
+
+type responsePage struct {
+	env *appliancetest.Env
+	appliancetest.Response
+}
+
+func (p responsePage) PlainText() string {
+	return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(p.Body, " "))), " ")
+}
+
+func (p responsePage) MustContain(texts ...string) responsePage {
+	p.env.T.Helper()
+	for _, text := range texts {
+		if !strings.Contains(p.PlainText(), text) {
+			p.env.T.Fatalf("no %q in %s (%d): %s", text, p.Path, p.Status, p.PlainText())
+		}
+	}
+	return p
+}
+
+func sendClientRequest(w *appliancetest.Env, box *appliancetest.Box, method, path, body, authorization string) responsePage {
+	return responsePage{w, box.NewBrowser().Do(method, path, strings.NewReader(body), "Authorization", authorization)}
+}
+
+func basicAuth(login, password string) string {
+	r := http.Request{Header: http.Header{}}
+	r.SetBasicAuth(login, password)
+	return r.Header.Get("Authorization")
+}
+
+// digestAuth answers the challenge of a page for a GET, as Windows does.
+func digestAuth(challenge responsePage, login, password, path string) string {
+	sum := func(parts ...string) string { return fmt.Sprintf("%x", md5.Sum([]byte(strings.Join(parts, ":")))) }
+	_, nonce, _ := strings.Cut(strings.Join(challenge.Header.Values("WWW-Authenticate"), " "), `nonce="`)
+	nonce, _, _ = strings.Cut(nonce, `"`)
+	return fmt.Sprintf(`Digest username=%q, realm=%q, nonce=%q, uri=%q, cnonce="c", nc=00000001, qop=auth, response=%q`,
+		login, account.DigestRealm, nonce, path, sum(sum(login, account.DigestRealm, password), nonce, "00000001", "c", "auth", sum("GET", path)))
+}
+
+// startBoxWithCircle is a box that has begun one, at level 2.
+func startBoxWithCircle(w *appliancetest.Env, name, house, circle, keeper string, machine *p2ptest.Machine) *appliancetest.Box {
+	b := w.StartBox(name, house, machine)
+	b.CreateCircle(circle, keeper)
+	w.WaitUntil(name+" has level 2", time.Minute, func() bool { return b.Node().Level() >= 2 })
+	return b
+}
+
+// waitForMergePageText waits until a page has a text.
+func waitForMergePageText(w *appliancetest.Env, v mergeSession, path, text string) (page responsePage) {
+	w.T.Helper()
+	for range 90 {
+		if page = v.GetPage(path); strings.Contains(page.PlainText(), text) {
+			break
+		}
+		time.Sleep(time.Second)
+	}
+	return page.MustContain(text)
+}
+
+// requestMerge has a keeper ask to join, and a keeper there answer when both see the same pictures.
+func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, invite, answer string) {
+	w.T.Helper()
+	applicantKeeper, targetKeeper := newMergeSession(w, applicant, applicant.KeeperLogin), newMergeSession(w, target, target.KeeperLogin)
+	applicantKeeper.PostForm("/circle/join/ask", "ticket", invite, "password", appliancetest.PasswordFor(applicant.KeeperLogin)).MustContain("has to say yes")
+	pictures := regexp.MustCompile(`<ol class="pictures">.*</ol>`)
+	applicantPictures := pictures.FindString(waitForMergePageText(w, applicantKeeper, "/circle/joining", "Are they these?").Body)
+	targetKeeper.GetPage("/").MustContain("asks to join")
+	targetPage := targetKeeper.GetPage("/invite/box").MustContain("Whoever keeps a box can read what lies on it. In their circle that is ", "The person "+applicant.KeeperLogin)
+	if pictures.FindString(targetPage.Body) != applicantPictures {
+		w.T.Errorf("other pictures at %s than %s", target.Name, applicantPictures)
+	}
+	for _, l := range applicant.MergeCoordinator().Status().PendingMerge.Preview.RenamedLogins {
+		targetPage.MustContain("who comes with it will log in as " + l.NewName)
+	}
+	targetKeeper.PostForm("/invite/circle/answer", "which", string(applicant.ID()), "say", answer)
+}
+
+// restartIntoMergedCircle waits until a box has ended to change its circle, and starts it again after a power cut.
+func restartIntoMergedCircle(w *appliancetest.Env, b, into *appliancetest.Box) {
+	w.T.Helper()
+	w.WaitUntil(b.Name+" follows", 2*time.Minute, func() bool { return len(b.Log.Lines("box follows its circle")) > 0 })
+	b.Crash()
+	b.Start()
+	if got, want := b.Circle().Roster().Circle(), into.Circle().Roster().Circle(); got != want {
+		w.T.Fatalf("%s is in circle %s, want %s", b.Name, got, want)
+	}
+}
+
+func mustAccountID(t *testing.T, b *appliancetest.Box, login string) ident.AccountID {
+	a, err := b.Circle().Account(login)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a.ID
+}
+
+// Two friends have each begun a circle with one box. Both call their house Home, and each has a Robin. They become
+// one circle by the pages, the house of the one who came burns, and nothing is lost.
+func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		oak := startBoxWithCircle(w, "oak", "Home", "Hens", "ada", w.Net.AddMachine())
+		mill := startBoxWithCircle(w, "mill", "Home", "Ducks", "bert", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		oak.AddAccount("robin")
+		oak.AddAccount("dora")
+		mill.AddAccount("dora") // with the same password
+		theirRobin := circle.UserDetails{Login: "robin", FullName: "Robin Duck", Password: "a pond in the rain"}
+		robin, err := mill.Circle().AddAccount(t.Context(), mustAccountID(t, mill, "bert"), theirRobin)
+		if err != nil {
+			t.Fatal(err)
+		}
+		device, phone := account.NewAppPassword("robin", "phone")
+		if _, err := mill.Node().ProposeCommand(t.Context(), circlestate.Command{AddAppPassword: &circlestate.AddAppPassword{Account: robin.ID, AppPassword: device}}); err != nil {
+			t.Fatal(err)
+		}
+		photo := randomBytes(1, 300_000)
+		oak.MustWrite("ada", "/hens.jpg", randomBytes(2, 300_000))
+		mill.MustWrite("bert", "/ducks.jpg", []byte("an older version"))
+		mill.MustWrite("bert", "/ducks.jpg", photo)
+		bert, invite := newMergeSession(w, mill, "bert"), oak.CreateTicket()
+		sendClientRequest(w, mill, "PUT", "/remote.php/dav/files/robin/pond.txt", "quack", basicAuth("robin", phone))
+
+		bert.GetPage("/p").MustContain("Make one circle of the two")
+		bert.PostForm("/circle/join", "ticket", mill.CreateTicket()).MustContain("from this very circle")
+		bert.PostForm("/circle/join", "ticket", invite).MustContain("Ducks joins Hens", "which is called Hens", "Robin Duck will log in as robin2",
+			"The house Home will be called Home 2", "In their circle that is The person ada")
+		bert.PostForm("/circle/join/ask", "ticket", invite, "password", "not his password").MustContain("Ducks joins Hens")
+		if len(oak.MergeCoordinator().Applicants()) > 0 || mill.MergeCoordinator().Status().Stage != circlemerge.StageNone {
+			t.Fatal("somebody is asked without a keeper's word")
+		}
+		requestMerge(w, mill, oak, invite, "no")
+		waitForMergePageText(w, bert, "/circle/joining", "Your friend said no")
+		requestMerge(w, mill, oak, invite, "yes")
+		mill.MustWrite("bert", "/meanwhile.txt", []byte("written while it happens"))
+		restartIntoMergedCircle(w, mill, oak)
+		newMergeSession(w, mill, "bert").GetPage("/circle/joining").MustContain("Welcome to Hens")
+		mill.MustHaveFile("bert", "/ducks.jpg", photo)
+		w.WaitForReplication(2, 3*time.Minute)
+		mill.MustHaveFile("ada", "/hens.jpg", randomBytes(2, 300_000))
+		newMergeSession(w, mill, "dora").GetPage("/").MustContain("Somebody else was called dora, too", "log out, and in as dora2")
+		if _, err := oak.Accounts().ChangePassword(t.Context(), mustAccountID(t, oak, "robin"), theirRobin.Password, "taken from a namesake"); !errors.Is(err, account.ErrWrongCredentials) {
+			t.Errorf("one Robin's password counts for the other: %v", err)
+		}
+
+		mill.Destroy()
+		time.Sleep(15 * time.Second)
+		if err := oak.Circle().TakeOver(t.Context(), []string{"Home 2"}, "ada", appliancetest.PasswordFor("ada")); err != nil {
+			t.Fatal(err)
+		}
+		oak.MustHaveFile("bert", "/ducks.jpg", photo)
+		oak.MustHaveFile("bert", "/meanwhile.txt", []byte("written while it happens"))
+		files, _ := oak.OpenUserSpace(t.Context(), "bert")
+		if versions, err := files.Versions(t.Context(), "/ducks.jpg"); err != nil || len(versions) != 2 {
+			t.Errorf("%d versions, %v", len(versions), err)
+		}
+		localRobin := newMergeSession(w, oak, "robin")
+		localRobin.GetPage("/circle").MustContain("The circle Ducks has joined Hens")
+		const pond = "/dav/robin/pond.txt"
+		sendClientRequest(w, oak, "GET", "/remote.php/dav/files/robin/pond.txt", "", basicAuth("robin", phone)).MustContain("quack")
+		sendClientRequest(w, oak, "GET", pond, "", basicAuth("robin", phone)).MustContain("quack")
+		sendClientRequest(w, oak, "GET", pond, "", digestAuth(sendClientRequest(w, oak, "GET", pond, "", ""), "robin", phone, pond)).MustContain("quack")
+		if got := sendClientRequest(w, oak, "GET", pond, "", basicAuth("robin", appliancetest.PasswordFor("robin"))); got.Status != http.StatusNotFound {
+			t.Errorf("the other Robin gets %d", got.Status)
+		}
+		localRobin.PostForm("/login", "login", "robin", "password", theirRobin.Password).MustContain("You log in as robin2 now")
+	})
+}
+
+// The inviter goes dark while the records are closed. Files go on, people are told, and all goes on when it is back.
+func TestMerge_SurvivesPowerCuts(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		for mill.MergeCoordinator().Status().Stage != circlemerge.StageTransferring {
+			time.Sleep(5 * time.Millisecond)
+		}
+		oak.Crash()
+		mill.Crash()
+		mill.Start()
+		mill.MustWrite("bert", "/meanwhile.txt", []byte("written while it waits"))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := mill.Circle().AddAccount(ctx, mustAccountID(t, mill, "bert"), appliancetest.UserFor("late"))
+		if refusal, ok := errors.AsType[*circle.RefusedError](err); !ok || refusal.Code != circlestate.FrozenForMerge {
+			t.Errorf("an account while the records are closed: %v", err)
+		}
+		newMergeSession(w, mill, "bert").PostForm("/circle/joining/no").MustContain("It is too late for that", "Ducks is joining Hens")
+		oak.Start()
+		restartIntoMergedCircle(w, mill, oak)
+		oak.WaitForFile("bert", "/meanwhile.txt", []byte("written while it waits"), 2*time.Minute)
+	})
+}
+
+// What stands in the way is said before anybody is asked.
+func TestMerge_ExplainsObstaclesInPreview(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+		bert, invite := newMergeSession(w, mill, "bert"), oak.CreateTicket()
+		previewMerge := func() responsePage { return bert.PostForm("/circle/join", "ticket", invite) }
+		bert.PostForm("/circle/join", "ticket", "a line of nothing").MustContain("The line from your friend")
+		for range circle.MaxUsers - 1 {
+			if _, err := oak.Circle().InviteAccount(t.Context(), mustAccountID(t, oak, "ada"), "", "A Guest"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		previewMerge().MustContain("more than 100 people", "Nothing was changed")
+		oak.Stop()
+		previewMerge().MustContain("does not answer")
+	})
+}

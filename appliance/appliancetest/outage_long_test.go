@@ -1,0 +1,85 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/provision/p2p"
+)
+
+// outage is something that happens to a circle every few weeks.
+type outage struct {
+	name            string
+	simulate        func(c threeHouseEnv)
+	recoveryTimeout time.Duration // all houses reach each other after it is over
+}
+
+func commonOutages() []outage {
+	return []outage{
+		{"a box crashes and restarts", func(c threeHouseEnv) {
+			c.hill.Crash()
+			time.Sleep(20 * time.Second)
+			c.hill.Start()
+		}, 30 * time.Second},
+		{"a router gets another address", func(c threeHouseEnv) {
+			c.hillRouter.ChangeWANAddr()
+			moved := time.Now()
+			c.WaitUntil("hill has new links", time.Minute, func() bool {
+				return !slices.ContainsFunc(c.hill.Host().Links(), func(l p2p.Link) bool {
+					return l.State != p2p.LinkDirect || l.Since.Before(moved)
+				})
+			})
+			c.T.Logf("hill has direct links again after %v", time.Since(moved))
+		}, 30 * time.Second},
+		{"the public house is off for two minutes", func(c threeHouseEnv) {
+			c.oak.Crash()
+			time.Sleep(2 * time.Minute)
+			c.oak.Start()
+		}, 30 * time.Second},
+		{"the public house restarts as planned", func(c threeHouseEnv) {
+			c.oak.Stop()
+			time.Sleep(10 * time.Second)
+			c.oak.Start()
+		}, 30 * time.Second},
+		{"the internet of a house is cut for a minute", func(c threeHouseEnv) {
+			c.hillRouter.SetUnplugged(true)
+			time.Sleep(time.Minute)
+			c.hillRouter.SetUnplugged(false)
+		}, 45 * time.Second},
+	}
+}
+
+// A box restarts, a router gets another address, the one house with a public
+// address is off for a while. The circle comes back by itself, writing goes on at the
+// other houses, and nothing that was answered is lost.
+func TestCircle_RecoversFromCommonOutages(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		for _, e := range commonOutages() {
+			writer := startBackgroundWriter(t, c.mill)
+			time.Sleep(5 * time.Second)
+			e.simulate(c)
+			start := time.Now()
+			for _, b := range c.Boxes() {
+				c.WaitUntil(e.name+": "+b.Name+" reaches all", e.recoveryTimeout, func() bool { return reachesAllPeers(b) })
+			}
+			reached := time.Since(start)
+			writer.stopAndVerify(t, c)
+			c.WaitForReplication(3, e.recoveryTimeout)
+			t.Logf("%s: all links are back after %v, all is complete after %v", e.name, reached, time.Since(start))
+		}
+	})
+}
+
+func reachesAllPeers(b *appliancetest.Box) bool {
+	st := b.NodeStatus()
+	for _, other := range st.Boxes {
+		if !other.Online {
+			return false
+		}
+	}
+	return len(st.Boxes) > 0
+}

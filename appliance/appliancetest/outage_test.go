@@ -1,0 +1,96 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+)
+
+// backgroundWriter writes a small file at a box every half second, and knows which were answered.
+type backgroundWriter struct {
+	box  *appliancetest.Box
+	stop func()
+
+	mu          sync.Mutex
+	ackedCopies map[string]int // by path: houses that had it, as answered
+	maxLatency  time.Duration
+	writeErrors []error
+}
+
+// startBackgroundWriter has zoe write at a box until stop.
+func startBackgroundWriter(t *testing.T, box *appliancetest.Box) *backgroundWriter {
+	t.Helper()
+	round := time.Now().UnixMilli()
+	ctx, cancel := context.WithCancel(context.Background())
+	d := &backgroundWriter{box: box, ackedCopies: map[string]int{}}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for i := 0; ctx.Err() == nil; i++ {
+			d.writeFile(ctx, fmt.Sprintf("/%s %d-%d.txt", box.Name, round, i))
+			time.Sleep(500 * time.Millisecond)
+		}
+	}()
+	d.stop = func() { cancel(); <-done }
+	t.Cleanup(d.stop)
+	return d
+}
+
+func (d *backgroundWriter) writeFile(ctx context.Context, path string) {
+	start := time.Now()
+	a, err := d.box.TryWrite(ctx, "zoe", path, []byte(path))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.maxLatency = max(d.maxLatency, time.Since(start))
+	switch {
+	case err == nil:
+		d.ackedCopies[path] = a.Copies
+	case ctx.Err() == nil:
+		d.writeErrors = append(d.writeErrors, err)
+	}
+}
+
+// stopAndVerify stops writing and looks at every box for everything that was answered.
+func (d *backgroundWriter) stopAndVerify(t *testing.T, c threeHouseEnv) {
+	t.Helper()
+	d.stop()
+	writesByCopies := map[int]int{}
+	for path, n := range d.ackedCopies {
+		writesByCopies[n]++
+		for _, b := range c.Boxes() {
+			if b.Appliance != nil {
+				b.WaitForFile("zoe", path, []byte(path), time.Minute)
+			}
+		}
+	}
+	t.Logf("%s: answers by houses %v, slowest %v", d.box.Name, writesByCopies, d.maxLatency)
+	if len(d.ackedCopies) == 0 || len(d.writeErrors) > 0 {
+		t.Errorf("%s: %d writes answered, %d failed: %v", d.box.Name, len(d.ackedCopies), len(d.writeErrors), d.writeErrors)
+	}
+}
+
+// A box that crashes in the moment after it was let in needs no second ticket.
+func TestJoin_SurvivesCrashAfterAdmission(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		joiner := c.StartBox("late", "Late House", c.Net.AddMachine())
+		a := joiner.StartJoin(c.oak.CreateTicket(), "lena")
+		a.WaitUntilPending(c.oak)
+		if err := c.oak.Circle().Inviter().Approve(t.Context(), joiner.ID()); err != nil {
+			t.Fatal(err)
+		}
+		if err := a.WaitForResult(); err != nil {
+			t.Fatal(err)
+		}
+		t.Logf("the circle is known already: %v", joiner.BoxInfo().Claimed)
+		joiner.Crash()
+		joiner.Start()
+		c.WaitUntil("late knows its circle", time.Minute, func() bool { return joiner.BoxInfo().Claimed })
+		c.WaitForReplication(3, 2*time.Minute)
+	})
+}

@@ -1,0 +1,102 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/files/space"
+)
+
+// Of two houses one goes dark, whichever it is, while somebody uploads at the other. Nobody
+// presses a button: within ten seconds the first write is answered, the upload is carried on, and
+// people log in, read, write, move, remove and lock as ever. When the other house is back, it has it all.
+func TestPartition_OneOfTwoHousesKeepsServing(t *testing.T) {
+	for _, offlineIndex := range []int{0, 1} {
+		t.Run([]string{"oak", "mill"}[offlineIndex], func(t *testing.T) {
+			withTwoHouses(t, func(t *testing.T, c *appliancetest.Env) {
+				survivor, offlineMachine := c.Boxes()[1-offlineIndex], c.Boxes()[offlineIndex].Machine
+				for _, name := range []string{"read", "edited", "moved", "removed", "locked"} {
+					if a := survivor.MustWrite("zoe", "/"+name, []byte("before")); a.Copies != 2 {
+						t.Errorf("%s: kept in %d houses", name, a.Copies)
+					}
+				}
+				video := randomBytes(7, 20<<20)
+				s := startUpload(survivor, "/film.mp4", video, 1<<20)
+				time.Sleep(10 * time.Second)
+				offlineMachine.SetUnplugged(true)
+				start := time.Now()
+				if a := survivor.MustWrite("zoe", "/first", []byte("alone")); a.Copies != 1 || time.Since(start) > 10*time.Second {
+					t.Errorf("the first write: kept in %d houses after %v", a.Copies, time.Since(start))
+				}
+				t.Logf("the first write was answered %v after the other house went dark", time.Since(start))
+				exerciseWhilePartitioned(t, survivor)
+				s.wait(t, 30*time.Second)
+				if s.err != nil || s.result.Copies != 1 {
+					t.Errorf("the upload that was under way: %+v, %v", s.result, s.err)
+				}
+				survivor.MustHaveFile("zoe", "/film.mp4", video)
+
+				offlineMachine.SetUnplugged(false)
+				c.WaitForReplication(2, 5*time.Minute)
+				for _, b := range c.Boxes() {
+					b.MustHaveFile("zoe", "/film.mp4", video)
+					b.MustHaveFile("zoe", "/edited", []byte("alone"))
+					if got, want := listRootNames(t, b), []string{"edited", "film.mp4", "first", "locked", "new", "read"}; !slices.Equal(got, want) {
+						t.Errorf("%s shows %q, want %q", b.Name, got, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+// exerciseWhilePartitioned does once everything that people do, at a house that is alone.
+func exerciseWhilePartitioned(t *testing.T, b *appliancetest.Box) {
+	t.Helper()
+	b.MustHaveFile("zoe", "/read", []byte("before"))
+	fs, err := b.OpenUserSpace(t.Context(), "zoe") // logs in
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := time.Now()
+	for what, do := range map[string]func() (space.WriteResult, error){
+		"edit":   func() (space.WriteResult, error) { return b.TryWrite(t.Context(), "zoe", "/edited", []byte("alone")) },
+		"mkdir":  func() (space.WriteResult, error) { return fs.Mkdir(t.Context(), "/new", space.WriteOptions{}) },
+		"remove": func() (space.WriteResult, error) { return fs.Remove(t.Context(), "/removed", space.WriteOptions{}) },
+		"lock": func() (space.WriteResult, error) {
+			_, a, err := fs.Lock(t.Context(), "/locked", space.LockOptions{Timeout: time.Hour})
+			return a, err
+		},
+	} {
+		if a, err := do(); err != nil || a.Copies != 1 {
+			t.Errorf("%s: kept in %d houses, %v", what, a.Copies, err)
+		}
+	}
+	if a, err := fs.Move(t.Context(), "/moved", "/new/moved", space.MoveOptions{}); err != nil || a.Copies != 1 {
+		t.Errorf("move: kept in %d houses, %v", a.Copies, err)
+	}
+	if took := time.Since(start); took > time.Second {
+		t.Errorf("all that people do took %v", took)
+	}
+}
+
+// listRootNames lists what zoe has at the top.
+func listRootNames(t *testing.T, b *appliancetest.Box) (list []string) {
+	t.Helper()
+	fs, err := b.OpenUserSpace(t.Context(), "zoe")
+	if err != nil {
+		t.Fatal(err)
+	}
+	infos, err := fs.List(t.Context(), "/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, i := range infos {
+		list = append(list, i.Name)
+	}
+	return list
+}

@@ -1,0 +1,57 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/circle"
+	"redhen/provision/p2p/p2ptest"
+)
+
+// withTwoHouses runs a test in simulated time with two houses that are a circle, both of which
+// vote, and an account without a box, zoe.
+func withTwoHouses(t *testing.T, fn func(t *testing.T, c *appliancetest.Env)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		oak, mill := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "ada")
+		mill.Join(oak, "bert")
+		mill.AddAccount("zoe")
+		w.WaitForReplication(2, 5*time.Minute)
+		fn(t, w)
+	})
+}
+
+// What only the circle decides is not decided by one of two houses: it says so within ten seconds, and
+// nothing comes to pass later.
+func TestPartition_OneOfTwoHousesCannotChangeCircleState(t *testing.T) {
+	withTwoHouses(t, func(t *testing.T, c *appliancetest.Env) {
+		for i, box := range c.Boxes() {
+			other := c.Boxes()[1-i]
+			other.Machine.SetUnplugged(true)
+			time.Sleep(10 * time.Second)
+			keeper, err := box.Circle().Account(box.KeeperLogin)
+			if err != nil {
+				t.Fatal(err)
+			}
+			start := time.Now()
+			_, err = box.Circle().AddAccount(t.Context(), keeper.ID, appliancetest.UserFor("mia"))
+			if took := time.Since(start); !errors.Is(err, circle.ErrNoQuorum) || took > 11*time.Second {
+				t.Errorf("%s adds an account: %v after %v; want that one more house is needed", box.Name, err, took)
+			}
+			other.Machine.SetUnplugged(false)
+			c.WaitForReplication(2, 5*time.Minute)
+			time.Sleep(time.Minute)
+			for _, b := range c.Boxes() {
+				if _, err := b.Circle().Account("mia"); !errors.Is(err, circle.ErrNoAccount) {
+					t.Errorf("%s knows of mia: %v", b.Name, err)
+				}
+			}
+		}
+	})
+}

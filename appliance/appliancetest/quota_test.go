@@ -1,0 +1,175 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/health/status"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// photoBytes is the size of a file in these tests.
+const photoBytes = 500_000
+
+// withQuotaEnv is a circle with pages, in which ada, bert and carl keep a box each, and zoe none. Of two, bert's disk is small.
+func withQuotaEnv(t *testing.T, n int, fn func(w *appliancetest.Env, boxes []*appliancetest.Box)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, SecondVoterDelay: time.Second})
+		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "ada")
+		mill := w.AddStoppedBox("mill", "Mill Lane", w.Net.AddMachine())
+		if n == 2 {
+			mill.FreeSpace = func() (int64, error) { return status.DiskReserveBytes + 23*photoBytes - storedChunkBytes(mill), nil }
+		}
+		mill.Start()
+		mill.Join(oak, "bert")
+		if n > 2 {
+			w.StartBox("hill", "Hill Top", w.Net.AddMachine()).Join(oak, "carl")
+		}
+		oak.AddAccount("zoe")
+		w.WaitForReplication(n, 5*time.Minute)
+		fn(w, w.Boxes())
+	})
+}
+
+// storedChunkBytes is what lies in the folders of chunks.
+func storedChunkBytes(b *appliancetest.Box) (sum int64) {
+	dir := os.DirFS(filepath.Join(b.StateDir, statedir.ChunksDir))
+	names, _ := fs.Glob(dir, "??/*")
+	for _, name := range names {
+		if info, err := fs.Stat(dir, name); err == nil {
+			sum += info.Size()
+		}
+	}
+	return sum
+}
+
+func addPhotos(b *appliancetest.Box, login string, from, to int) {
+	for i := from; i < to; i++ {
+		b.MustWrite(login, fmt.Sprintf("/photo%d", i), randomBytes(byte(i), photoBytes))
+	}
+	time.Sleep(5 * time.Second)
+}
+
+func mustStorePhotos(t testing.TB, b *appliancetest.Box, want int64) {
+	t.Helper()
+	if got := storedChunkBytes(b); got != want*photoBytes {
+		t.Fatalf("%s keeps %d bytes, want %d photos", b.Name, got, want)
+	}
+}
+
+func mustRespondWith(t testing.TB, p appliancetest.Response, status int, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if p.Status != status || !strings.Contains(p.Body, text) {
+			t.Fatalf("%s does not say %d and %q, but %d:\n%s", p.Path, status, text, p.Status, p.Body)
+		}
+	}
+}
+
+// requestAsZoe sends a request with her password.
+func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) appliancetest.Response {
+	basic := base64.StdEncoding.EncodeToString([]byte("zoe:" + appliancetest.PasswordFor("zoe")))
+	return box.NewBrowser().Do(method, path, bytes.NewReader(body), "Authorization", "Basic "+basic, "Depth", "0")
+}
+
+func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {
+	withQuotaEnv(t, 3, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
+		oak, hill := boxes[0], boxes[2]
+		addPhotos(oak, "zoe", 0, 3)
+		before, _ := hill.Circle().BoxSettings()
+		before.CircleQuota = 2 * photoBytes // as the first release noted it
+		if _, err := hill.Node().ProposeCommand(w.T.Context(), circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: before}}); err != nil {
+			w.T.Fatal(err)
+		}
+		time.Sleep(3 * time.Second)
+		mustRespondWith(w.T, oak.LoggedInBrowser("carl").Get("/"), http.StatusOK, "keeps more than you gave", "Nothing is removed or refused")
+		carl, form := hill.LoggedInBrowser("carl"), strings.Fields("given 0.001 hold ada hold bert hold zoe upload 50")
+		mustRespondWith(w.T, carl.Post("/box", form...), http.StatusOK, "Yes, keep to this figure")
+		addPhotos(oak, "zoe", 3, 4)
+		mustStorePhotos(w.T, hill, 4)
+
+		mustRespondWith(w.T, carl.Post("/box", append(form, "confirm", "yes")...), http.StatusOK, "The box takes nothing more of them.")
+		addPhotos(hill, "zoe", 4, 5)
+		addPhotos(hill, "carl", 5, 6)
+		mustStorePhotos(w.T, hill, 5)
+		zoe := oak.LoggedInBrowser("zoe")
+		mustRespondWith(w.T, zoe.Get("/circle"), http.StatusOK, "Hill Top has no room for a copy; ", "Have more room given at Hill Top")
+
+		w.StartBox("quay", "Quay", w.Net.AddMachine()).Join(oak, "dora")
+		w.WaitUntil("only carl's photo is left", 5*time.Minute, func() bool { return storedChunkBytes(hill) == photoBytes })
+		time.Sleep(20 * time.Second)
+		circle := zoe.Get("/circle")
+		if mustRespondWith(w.T, circle, http.StatusOK, "(Mill Lane, Oak Street and Quay)"); strings.Contains(circle.Body, "no room") {
+			w.T.Error(circle.Body)
+		}
+	})
+}
+
+func TestQuota_ReservesDiskSpaceForKeeper(t *testing.T) {
+	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
+		oak, mill := boxes[0], boxes[1]
+		addPhotos(oak, "zoe", 0, 21)
+		mustStorePhotos(w.T, mill, 20)
+		mustRespondWith(w.T, mill.LoggedInBrowser("zoe").Get("/"), http.StatusOK, "Mill Lane has no room for a copy; ")
+		mustRespondWith(w.T, requestAsZoe(mill, "PUT", "/dav/zoe/more", randomBytes(30, photoBytes)), http.StatusInsufficientStorage, "is for its keeper")
+		for i, box := range boxes {
+			if a := box.MustWrite("bert", "/"+box.Name, randomBytes(byte(40+i), photoBytes)); a.Copies != 2 {
+				w.T.Errorf("the keeper's file at %s is kept in %d houses", box.Name, a.Copies)
+			}
+		}
+	})
+}
+
+func TestQuota_RefusalNamesKeeperLimit(t *testing.T) {
+	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
+		for _, b := range boxes {
+			saved := b.LoggedInBrowser(b.KeeperLogin).Post("/box", strings.Fields("given 0.001 hold ada hold bert hold zoe")...)
+			if mustRespondWith(w.T, saved, http.StatusOK, "You give others 1.0 MB."); strings.Contains(saved.Body, " 0 bytes") || strings.Contains(saved.Body, ">0 bytes") {
+				w.T.Errorf("what is not counted is told as nothing: %s", saved.Body)
+			}
+		}
+		time.Sleep(3 * time.Second)
+		mustRespondWith(w.T, requestAsZoe(boxes[0], "PUT", "/dav/zoe/more", randomBytes(1, 4*photoBytes)), http.StatusInsufficientStorage, "keeper gives", "of the other houses too")
+	})
+}
+
+func TestQuota_EveryFrontendReportsExceededUserQuota(t *testing.T) {
+	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
+		oak, mill := boxes[0], boxes[1]
+		addPhotos(oak, "zoe", 0, 1)
+		account, _ := oak.Circle().Account("zoe")
+		bert, zoe, field := mill.LoggedInBrowser("bert"), oak.LoggedInBrowser("zoe"), "room-"+string(account.ID)
+		mustRespondWith(w.T, zoe.Post("/box/room", field, "9"), http.StatusOK, "somebody else’s box")
+		mustRespondWith(w.T, bert.Post("/box/room", field, "much"), http.StatusUnprocessableEntity, "Please write a number")
+		mustRespondWith(w.T, bert.Post("/box/room", field, "0,0008"), http.StatusOK, "takes 500 kB")
+		time.Sleep(3 * time.Second)
+		mustRespondWith(w.T, zoe.Get("/circle"), http.StatusOK, "takes 500 kB of 800 kB")
+		const quota = `<propfind xmlns="DAV:"><prop><quota-available-bytes/></prop></propfind>`
+		mustRespondWith(w.T, requestAsZoe(oak, "PROPFIND", "/dav/zoe/", []byte(quota)), http.StatusMultiStatus, ">300000<")
+		for _, response := range []appliancetest.Response{
+			requestAsZoe(oak, "PUT", "/dav/zoe/more", randomBytes(9, photoBytes)),
+			requestAsZoe(oak, "PUT", "/remote.php/dav/files/zoe/more", randomBytes(9, photoBytes)),
+			zoe.Post("/upload/zoe/more?size=500000"),
+		} {
+			mustRespondWith(w.T, response, http.StatusInsufficientStorage, "you take 500 kB of the 800 kB", "for more room")
+		}
+		bert.Post("/box/room", field, "")
+		time.Sleep(3 * time.Second)
+		addPhotos(oak, "zoe", 1, 2)
+		mustStorePhotos(w.T, mill, 2)
+	})
+}

@@ -1,0 +1,101 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
+)
+
+// shardLeader is who leads a shard, and in which term.
+type shardLeader struct {
+	box  *appliancetest.Box
+	term uint64
+}
+
+// currentLeaders returns who leads each shard now.
+func (c threeHouseEnv) currentLeaders() map[ident.ShardID]shardLeader {
+	all := map[ident.ShardID]shardLeader{}
+	for _, b := range c.Boxes() {
+		for _, sh := range b.LedShards() {
+			if sh.Term > all[sh.Shard].term {
+				all[sh.Shard] = shardLeader{b, sh.Term}
+			}
+		}
+	}
+	return all
+}
+
+// checkLeadersUnchanged reports every shard whose leader is another than it was.
+func checkLeadersUnchanged(t *testing.T, when string, before, after map[ident.ShardID]shardLeader) {
+	t.Helper()
+	for shard, l := range before {
+		if after[shard] != l {
+			t.Errorf("%s: shard %s was led by %s in term %d, now by %+v", when, shard, l.box.Name, l.term, after[shard])
+		}
+	}
+}
+
+// Rule: in a night in which the provider gives every home a new address, each at its time
+// and once both at once, everything that is written at a home is kept in two houses and
+// read in all, and nobody else leads than before but for a new address.
+func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		minute := func(n int) time.Duration { return time.Duration(n) * time.Minute }
+		from, to := minute(115), minute(155)
+		if testtier.Night {
+			from, to = 0, 24*time.Hour
+		}
+		addressChanges := map[time.Duration][]*p2ptest.Router{
+			minute(120): {c.millRouter}, minute(130): {c.hillRouter}, minute(140): {c.millRouter, c.hillRouter},
+		}
+		start, written, slowest := time.Now(), []string{}, time.Duration(0)
+		moved := map[*p2ptest.Router]time.Time{}
+		stableAfter, baseline := start.Add(minute(5)), map[ident.ShardID]shardLeader{}
+		for at := from; at < to; at += time.Minute {
+			time.Sleep(time.Until(start.Add(at - from)))
+			switch now := c.currentLeaders(); {
+			case time.Now().Before(stableAfter):
+			case len(baseline) == 0:
+				baseline = now // a writer draws the lead to its box
+			default:
+				checkLeadersUnchanged(t, fmt.Sprintf("at %v", at), baseline, now)
+			}
+			for _, r := range addressChanges[at] {
+				r.ChangeWANAddr()
+				moved[r] = time.Now()
+				stableAfter, baseline = time.Now().Add(minute(5)), map[ident.ShardID]shardLeader{}
+			}
+			path := fmt.Sprintf("/at %v.txt", at)
+			writeStart := time.Now()
+			if a := c.mill.MustWrite("zoe", path, []byte(path)); a.Copies < 2 {
+				t.Errorf("%s: kept in %d house", path, a.Copies)
+			}
+			written, slowest = append(written, path), max(slowest, time.Since(writeStart))
+		}
+		for path := range slices.Values(written) {
+			for _, b := range c.Boxes() {
+				b.WaitForFile("zoe", path, []byte(path), time.Minute)
+			}
+		}
+		for r, b := range map[*p2ptest.Router]*appliancetest.Box{c.millRouter: c.mill, c.hillRouter: c.hill} {
+			for _, l := range b.Host().Links() {
+				if l.State != p2p.LinkDirect || l.Since.Before(moved[r]) {
+					t.Errorf("%s moved at %v, its link is %+v", b.Name, moved[r], l)
+				}
+			}
+		}
+		t.Logf("%d writes, the slowest after %v", len(written), slowest)
+		if slowest > 15*time.Second {
+			t.Errorf("a write took %v", slowest)
+		}
+	})
+}

@@ -1,0 +1,58 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+)
+
+// Of three houses one is cut off, and two keepers say that its box is gone. The others go on;
+// it writes alone. When it is back it asks to come home, somebody says yes, and it is a house of
+// the circle as before: what it wrote is at all, and it has what they wrote.
+func TestRejoin_RemovedHouseMergesItsWrites(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		hill := c.hill.ID()
+		c.hill.Machine.SetUnplugged(true)
+		time.Sleep(15 * time.Second) // simulated
+		if a := c.hill.MustWrite("carl", "/alone.txt", []byte("alone")); a.Copies != 1 {
+			t.Errorf("kept in %d houses", a.Copies)
+		}
+		for i, keeper := range []string{"ada", "bert"} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			signaturesNeeded, err := c.mill.Circle().DeclareLost(ctx, "hill", keeper, appliancetest.PasswordFor(keeper))
+			cancel()
+			if err != nil || signaturesNeeded != 1-i {
+				t.Fatalf("%s says that hill is gone: %d more needed, %v", keeper, signaturesNeeded, err)
+			}
+		}
+		c.WaitUntil("hill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, hill) && !isActiveMember(t, c.mill, hill) })
+		c.WaitUntil("the others decide together", 5*time.Minute, func() bool {
+			return c.oak.MustWrite("zoe", "/meanwhile.txt", []byte("meanwhile")).Copies == 2
+		})
+
+		c.hill.Machine.SetUnplugged(false)
+		c.WaitUntil("somebody lets it in", 5*time.Minute, func() bool {
+			for _, b := range []*appliancetest.Box{c.oak, c.mill} {
+				for _, r := range b.Rejoiner().PendingRequests() {
+					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+					defer cancel()
+					return r.Box == hill && b.Rejoiner().Approve(ctx, hill) == nil
+				}
+			}
+			return false
+		})
+		for _, b := range c.Boxes() {
+			c.WaitUntil("hill is in again at "+b.Name, 5*time.Minute, func() bool { return isActiveMember(t, b, hill) })
+			b.WaitForFile("carl", "/alone.txt", []byte("alone"), 5*time.Minute)
+			b.WaitForFile("zoe", "/meanwhile.txt", []byte("meanwhile"), 5*time.Minute)
+		}
+		c.WaitForReplication(3, 5*time.Minute)
+		if a := c.hill.MustWrite("carl", "/together.txt", []byte("together")); a.Copies < 2 {
+			t.Errorf("at home, kept in %d houses", a.Copies)
+		}
+	})
+}

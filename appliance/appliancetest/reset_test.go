@@ -1,0 +1,41 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"redhen/appliance/circle"
+)
+
+// A box that left stays switched on: it does not ask to come home. Then it is used anew,
+// and joins the circle that it left as any new box does.
+func TestReset_RetiredBoxJoinsAsNewBox(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		c.hill.MustWrite("carl", "/before.txt", []byte("before"))
+		if err := c.hill.Appliance.FactoryReset(); !errors.Is(err, circle.ErrInCircle) {
+			t.Errorf("a member begins anew: %v", err)
+		}
+		old := c.hill.ID()
+		if err := retireBox(t, c.hill); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Minute) // simulated
+		if a := c.hill.BoxInfo(); !a.HasLeftCircle || a.Claimed {
+			t.Errorf("it does not know that it left: %+v", a)
+		}
+		if rejoinRequests := append(c.oak.Rejoiner().PendingRequests(), c.mill.Rejoiner().PendingRequests()...); len(rejoinRequests) > 0 {
+			t.Errorf("it asks to come home: %+v", rejoinRequests)
+		}
+		c.hill.ResetAndRestart()
+		if a := c.hill.BoxInfo(); a.ID == old || a.HasLeftCircle || a.Circle != "" {
+			t.Errorf("not fresh: %+v", a)
+		}
+		c.hill.Name, c.hill.House = "hill again", "Hill House again"
+		c.hill.Join(c.oak, "dora")
+		c.WaitForReplication(3, 5*time.Minute)
+		c.mill.MustHaveFile("carl", "/before.txt", []byte("before"))
+	})
+}

@@ -1,0 +1,145 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/files/space"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/maintenance/scrub"
+)
+
+// singleBoxEnv is the only box of its circle. Ada has a photo there, of one chunk.
+type singleBoxEnv struct {
+	*appliancetest.Box
+	env   *appliancetest.Env
+	photo []byte
+}
+
+func withSingleBox(t *testing.T, fn func(t *testing.T, b singleBoxEnv)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{})
+		b := singleBoxEnv{w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w, randomBytes(1, 50_000)}
+		b.CreateCircle("Henhouse", "ada")
+		b.MustWrite("ada", "/photo.jpg", b.photo)
+		b.MustWrite("ada", "/note.txt", []byte("eggs"))
+		fn(t, b)
+	})
+}
+
+func (b singleBoxEnv) must(err error) {
+	b.env.T.Helper()
+	if err != nil {
+		b.env.T.Fatal(err)
+	}
+}
+
+// lastMatchingFile is the last file that fits a pattern, and is not of the circle's own records.
+func (b singleBoxEnv) lastMatchingFile(pattern string) string {
+	files, _ := filepath.Glob(filepath.Join(b.StateDir, pattern))
+	return slices.Max(slices.DeleteFunc(files, func(f string) bool { return strings.Contains(f, ident.CircleShard.String()) }))
+}
+
+// reportAfterDelay is what the box says some seconds from now.
+func (b singleBoxEnv) reportAfterDelay() status.Report {
+	time.Sleep(10 * time.Second) // simulated
+	r, err := b.StatusMonitor().Report(b.env.T.Context())
+	b.must(err)
+	return r
+}
+
+func (b singleBoxEnv) runScrub() string {
+	last, err := b.Node().Scrub(b.env.T.Context(), nil)
+	b.must(err)
+	return status.NewScrubResult(nil, scrub.Status{LastPass: last}, time.Now()).FullDescription(nil)
+}
+
+func (b singleBoxEnv) readPhoto() space.UserError {
+	_, err := b.TryRead(b.env.T.Context(), "ada", "/photo.jpg")
+	return space.ExplainError(err)
+}
+
+// Rule: the only box waits for no other house. It names a damaged file to its owner at once, until that is uploaded again.
+func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
+	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
+		chunk := b.lastMatchingFile(statedir.ChunksDir + "/??/*")
+		for i, damage := range []func(){
+			func() { b.must(os.WriteFile(chunk, randomBytes(2, 50_000), 0o600)); b.readPhoto() },
+			func() { b.must(os.Remove(chunk)); b.readPhoto() },
+			func() { b.Stop(); b.must(os.Remove(chunk)); b.Start() },
+		} {
+			damage()
+			r := b.reportAfterDelay()
+			summary, shownFaults := r.SummaryFor(nil, "ada", false), r.VisibleFaultsFor("ada", false)
+			if r.Safe != status.VerdictUnsafe || !slices.Equal(r.LostFilePaths("ada"), []string{"photo.jpg"}) || summary.Text != "One photo is lost." || !strings.Contains(summary.Note, "photo.jpg") || strings.Contains(r.SummaryText, "photo") {
+				t.Errorf("harm %d: all read %q, ada %+v", i, r.SummaryText, summary)
+			}
+			if len(shownFaults) != 1 || !strings.Contains(shownFaults[0].Description, "no other house") || strings.Contains(fmt.Sprint(r.Faults), "Nothing is lost") {
+				t.Errorf("harm %d: told %+v of %+v", i, shownFaults, r.Faults)
+			}
+			if read, check := b.readPhoto(), b.runScrub(); !strings.Contains(read.Advice, "upload it again") || !strings.Contains(check, "had gone bad") {
+				t.Errorf("harm %d: reading: %v; scrub: %s", i, read, check)
+			}
+			b.MustWrite("ada", "/photo.jpg", b.photo)
+			if r, check := b.reportAfterDelay(), b.runScrub(); r.Safe == status.VerdictUnsafe || !strings.Contains(check, "All is good") {
+				t.Errorf("harm %d, uploaded again: %s; scrub: %s", i, r.SummaryText, check)
+			}
+		}
+		b.must(os.Remove(chunk))
+		b.readPhoto()
+		b.MustWrite("ada", "/photo.jpg", randomBytes(3, 50_000))
+		b.reportAfterDelay()
+		time.Sleep(11 * time.Minute)
+		if r := b.reportAfterDelay(); r.Safe == status.VerdictUnsafe {
+			t.Errorf("with another version in its place: %s", r.SummaryText)
+		}
+	})
+}
+
+func TestSingleBox_FileStaysLostAfterPeerJoins(t *testing.T) {
+	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
+		b.must(os.Remove(b.lastMatchingFile(statedir.ChunksDir + "/??/*")))
+		b.readPhoto()
+		b.reportAfterDelay()
+		b.env.StartBox("mill", "Mill Lane", b.env.Net.AddMachine()).Join(b.Box, "bert")
+		if r := b.reportAfterDelay(); r.SummaryText != "One file is lost." {
+			t.Error(r.SummaryText)
+		}
+	})
+}
+
+// Rule: a list that cannot be restored now is told of as that, and one that is gone is not called "all here".
+func TestSingleBox_ReportsLostCatalog(t *testing.T) {
+	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
+		b.Stop()
+		state := b.lastMatchingFile(statedir.ShardsDir + "/*" + statedir.SuffixDB)
+		obstacle := state + statedir.SuffixSnapshot + "salvaged" // of a new list, as a full disk is
+		b.must(errors.Join(os.Remove(state), os.RemoveAll(state+statedir.SuffixStateBackup), os.MkdirAll(filepath.Join(obstacle, "x"), 0o700)))
+		b.Start()
+		if r, got := b.reportAfterDelay(), b.readPhoto(); got.Status != http.StatusServiceUnavailable || !strings.Contains(got.Problem, "damaged the list") || r.Safe != status.VerdictUnsafe {
+			t.Errorf("%s Reading: %d %v", r.SummaryText, got.Status, got)
+		}
+		b.must(os.RemoveAll(obstacle))
+		b.WaitForFile("ada", "/photo.jpg", b.photo, 3*time.Minute)
+
+		b.Stop()
+		b.must(errors.Join(os.Remove(state), os.RemoveAll(state+statedir.SuffixStateBackup), os.RemoveAll(filepath.Join(b.StateDir, statedir.RaftLogDir))))
+		b.Start()
+		if summary := b.reportAfterDelay().SummaryFor(nil, "ada", true); summary.Safety != status.LevelCritical {
+			t.Errorf("without list and log: %+v", summary)
+		}
+	})
+}

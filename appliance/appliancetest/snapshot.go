@@ -1,0 +1,96 @@
+package appliancetest
+
+import (
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing/synctest"
+
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// StateSnapshot is what a box has at one moment, to be compared with another moment.
+type StateSnapshot struct {
+	CircleState   []string          // what the circle decided, as this box knows it
+	FileChecksums map[string]string // lengths and checksums, by their names in the state directory
+}
+
+// TakeSnapshot returns what the box has. Spares, and files that only say how others are reached, are left out.
+func (b *Box) TakeSnapshot() StateSnapshot {
+	b.env.T.Helper()
+	synctest.Wait() // no file is half-written
+	s := StateSnapshot{FileChecksums: map[string]string{}}
+	_ = b.Node().ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+		s.CircleState = describeCircleState(v)
+		return nil
+	})
+	err := filepath.WalkDir(b.StateDir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() || d.Name() == statedir.PeerAddressesFile || strings.HasSuffix(path, statedir.SuffixNew) {
+			return err
+		}
+		s.FileChecksums[strings.TrimPrefix(path, b.StateDir+"/")], err = fileChecksum(path)
+		return err
+	})
+	if err != nil {
+		b.env.T.Fatal(err)
+	}
+	return s
+}
+
+func fileChecksum(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli)) // nobody forges here, and logs are large
+	n, err := io.Copy(sum, f)
+	return fmt.Sprintf("%d %x", n, sum.Sum32()), err
+}
+
+func describeCircleState(v circlestate.View) (lines []string) {
+	add := func(label string, value any) { lines = append(lines, fmt.Sprintf("%s %+v", label, value)) }
+	add("roster", v.Roster().Head())
+	for _, a := range v.Accounts() {
+		add("account", a)
+	}
+	for _, s := range v.Spaces() {
+		add("space", s)
+	}
+	placements := maps.Collect(v.Placements())
+	for _, shard := range slices.Sorted(maps.Keys(placements)) {
+		add("placement", placements[shard])
+	}
+	for _, p := range v.Petitions() {
+		add("petition", p)
+	}
+	for _, i := range v.Invites() {
+		add("invite", i)
+	}
+	for _, e := range v.Events(1000) {
+		add("diary", e)
+	}
+	return lines
+}
+
+// ChangesSince lists what differs between two states, a line each.
+func (s StateSnapshot) ChangesSince(before StateSnapshot) (lines []string) {
+	if !slices.Equal(s.CircleState, before.CircleState) {
+		lines = append(lines, "the directory")
+	}
+	names := maps.Clone(before.FileChecksums)
+	maps.Copy(names, s.FileChecksums)
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if s.FileChecksums[name] != before.FileChecksums[name] {
+			lines = append(lines, name)
+		}
+	}
+	return lines
+}

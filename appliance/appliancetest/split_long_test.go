@@ -1,0 +1,84 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// restartAfterCircleMove waits until a box has ended to move into another circle, and starts it, as its program does.
+func (v webCircleEnv) restartAfterCircleMove(b *appliancetest.Box) {
+	v.t.Helper()
+	v.WaitUntil(b.Name+" moves", time.Minute, func() bool { return len(b.Log.Lines("moves to another circle")) > 0 })
+	time.Sleep(time.Second)
+	b.Stop()
+	b.Start()
+}
+
+// Four houses become two circles of two. Both go on with everybody's files, each under a new secret, and
+// although their boxes are in reach of each other, only what a person chooses goes across.
+func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, mill, oak, elm, ash := v.t, boxes[0], boxes[1], boxes[2], boxes[3]
+		if err := openVault(t, elm).Put(t.Context(), "domain/test", []byte("the token")); err != nil {
+			t.Fatal(err)
+		}
+		secret := keyRingNames(t, elm)
+		anna, bela := v.logIn(mill, "anna"), v.logIn(oak, "bela")
+		anna.getPage("/circle/part").mustContain("Which boxes go their own way?")
+		v.waitForPageText(anna, "/circle/part?box=mill&box=oak", "Both sides have everybody’s files.")
+		anna.postWithPassword("/circle/part", "anna", "box", "mill", "box", "oak").mustContain("One more keeper")
+		v.waitForPageText(bela, "/", "Separate ways for Mill Lane and Oak Lane?")
+		bela.postWithPassword("/circle/part", "bela", "box", "oak", "box", "mill").mustContain("This box and Henhouse go separate ways.", "Go on as a circle of our own")
+
+		v.waitForPageText(anna, "/", "This box and Henhouse go separate ways.")
+		mill.MustWrite("robin", "/between.txt", []byte("while it is out"))
+		anna.getPage("/files/anna").mustContain("This box is on its own. What you add here stays in this house only.")
+		anna.postWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).mustContain("Bantams has begun")
+		v.restartAfterCircleMove(oak)
+		v.checkDurableWrite(oak, "/went.txt", 2)
+		v.checkDurableWrite(ash, "/stayed.txt", 2)
+		oak.WaitForFile("robin", "/between.txt", []byte("while it is out"), time.Minute)
+		for _, b := range boxes {
+			b.WaitForFile("robin", "/before.txt", []byte("from before"), time.Minute)
+			v.WaitUntil("a new secret at "+b.Name, 2*time.Minute, func() bool { now := keyRingNames(t, b); return len(now) == 1 && !slices.Equal(now, secret) })
+			if _, err := openVault(t, b).Get("domain/test"); (err == nil) != (b == elm || b == ash) {
+				t.Errorf("the token at %s: %v", b.Name, err)
+			}
+		}
+		v.logIn(mill, "anna").getPage("/").mustContain("This circle has parted from Ash Lane and Elm Lane.")
+
+		v.logIn(elm, "cleo").getPage("/circle").mustContain("parted as friends", "Become one again")
+
+		leavingSide, stayingSide := v.logIn(oak, "robin"), v.logIn(elm, "robin")
+		leavingSide.postForm("/me/side", "stay", "2", "password", "not the password").mustContain("That is not your password")
+		leavingSide.postWithPassword("/me/side", "robin", "stay", "2").mustContain("You stay with Mill Lane and Oak Lane.")
+		v.waitForPageText(stayingSide, "/", "In 30 days your account and your files are removed on this side.")
+		stayingSide.postForm("/me/side", "stay", "1").mustContain("You stay on both sides.")
+		v.WaitUntil("the other side hears of it", time.Minute, func() bool { return chosenSide(t, mill, "robin").Stay == circlestate.StayOnBothSides })
+
+		if _, err := mill.TryRead(t.Context(), "robin", "/stayed.txt"); err == nil || len(elm.Rejoiner().PendingRequests()) > 0 || elm.Circle().Roster().Circle() == oak.Circle().Roster().Circle() {
+			t.Error("the two sides find together")
+		}
+		if _, err := elm.TryRead(t.Context(), "robin", "/went.txt"); err == nil {
+			t.Error("what was written after the parting went across")
+		}
+	})
+}
+
+func chosenSide(t *testing.T, b *appliancetest.Box, login string) (s circlestate.SideChoice) {
+	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+		a, _ := v.AccountByName(login)
+		s, _ = v.SideChoice(a.ID)
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}

@@ -1,0 +1,106 @@
+//go:build night
+
+package appliancetest_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/health/status"
+)
+
+// Of two houses one lets the other go. Files that only one has are copied first; the other box begins anew.
+func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		mill, oak := boxes[0], boxes[1]
+		anna, bela := v.logIn(mill, "anna"), v.logIn(oak, "bela")
+		oak.MustWrite("bela", "/only.txt", []byte("at oak"))
+		if err := oak.Circle().SetWantedCopies(v.t.Context(), "bela", 1); err != nil {
+			v.t.Fatal(err)
+		}
+		v.waitForPageText(anna, "/circle/part?box=oak", "Only at Oak Lane: the files of The person bela.")
+		anna.postWithPassword("/circle/part", "anna", "box", "oak").mustContain("Some files are on one side only. Nothing was changed.")
+		account, err := mill.Circle().Account("bela")
+		if err != nil {
+			v.t.Fatal(err)
+		}
+		anna.postForm("/circle/part/copy", "box", "oak", "person", string(account.ID))
+		v.waitForPageText(anna, "/circle/part?box=oak", "Both sides have everybody’s files.")
+		anna.postWithPassword("/circle/part", "anna", "box", "oak").mustContain("This circle has parted from Oak Lane.")
+		v.checkDurableWrite(mill, "/alone.txt", 1)
+		mill.WaitForFile("bela", "/only.txt", []byte("at oak"), time.Minute)
+
+		v.waitForPageText(bela, "/box/out", "That was said by The person anna")
+		if text := bela.postWithPassword("/box/out/anew", "bela", "box-name", "mill").mustContain("Nothing was changed").plainText(); strings.Contains(text, "would be lost") {
+			v.t.Errorf("the other house has everything, but: %s", text)
+		}
+		bela.postWithPassword("/box/out/anew", "bela", "box-name", "oak").mustContain("The box begins again.")
+		oak.Stop()
+		oak.Start()
+		oak.Join(mill, "bela")
+	})
+}
+
+// One of two houses calls the other stolen while it runs, and goes on deciding.
+func TestStolen_OneOfTwoHousesContinuesAlone(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		v.logIn(boxes[0], "anna").postWithPassword("/circle/gone", "anna", "box", "oak", "fate", "stolen", "confirm", "Oak Lane").mustContain("shut out")
+		v.checkDurableWrite(boxes[0], "/alone.txt", 1)
+		v.logIn(boxes[1], "bela").getPage("/").mustContain("This box was reported as stolen.")
+	})
+}
+
+// Two houses are let go while one of them is off. It hears of it later, and goes with the other by its keeper's word.
+// Somebody whose files stay behind reads where they are.
+func TestSplit_RemovedHousesFormNewCircle(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		mill, oak, elm, ash := boxes[0], boxes[1], boxes[2], boxes[3]
+		if err := mill.Circle().SetWantedCopies(v.t.Context(), "anna", 1); err != nil {
+			v.t.Fatal(err)
+		}
+		anna := v.logIn(mill, "anna")
+		v.waitForPageText(anna, "/circle/part?box=elm&box=ash", "Only at Mill Lane and Oak Lane: the files of The person anna.")
+		time.Sleep(20 * time.Second)
+		ashID := ash.ID()
+		ash.Stop()
+		anna.postWithPassword("/circle/part", "anna", "box", "elm", "box", "ash", "anyway", "yes").mustContain("One more keeper")
+		anna.postForm("/circle/part/withdraw", "box", "elm", "box", "ash").mustContain("Your word is taken back.")
+		anna.postWithPassword("/circle/part", "anna", "box", "elm", "box", "ash", "anyway", "yes").mustContain("One more keeper")
+		time.Sleep(time.Second)
+		v.logIn(oak, "bela").postWithPassword("/circle/part", "bela", "box", "elm", "box", "ash", "anyway", "yes").mustContain("This circle has parted from Ash Lane and Elm Lane.")
+
+		cleo := v.logIn(elm, "cleo")
+		v.waitForPageText(cleo, "/box/out/own", "The files of The person anna are not on this side.")
+		cleo.postWithPassword("/box/out/own", "cleo", "circle", "Bantams", "with", string(ashID)).mustContain("Ash Lane is not in reach.")
+		ash.Start()
+		dora := v.logIn(ash, "dora")
+		v.waitForPageText(dora, "/", "This box and Henhouse go separate ways.")
+		time.Sleep(10 * time.Second)
+		cleo.postWithPassword("/box/out/own", "cleo", "circle", "Bantams", "with", string(ash.ID())).mustContain("Bantams has begun")
+		v.waitForPageText(dora, "/box/out", "Go on with Bantams")
+		dora.postWithPassword("/box/out/own", "dora", "circle", "Bantams", "with", string(elm.ID())).mustContain("This box goes on in Bantams.")
+		v.restartAfterCircleMove(ash)
+		v.checkDurableWrite(ash, "/went.txt", 2)
+		v.checkDurableWrite(mill, "/stayed.txt", 2)
+		ash.WaitForFile("robin", "/before.txt", []byte("from before"), time.Minute)
+
+		time.Sleep(time.Minute)
+		annaAtAsh := v.logIn(ash, "anna")
+		for _, response := range []webPage{annaAtAsh.getPage("/").mustContain("Your files are not on this side, but at Mill Lane and Oak Lane."), dora.getPage("/circle")} {
+			if text := response.plainText(); strings.Contains(text, "yours is lost") || strings.Contains(text, "They are lost") {
+				v.t.Errorf("what stayed with the others is called lost: %s", text)
+			}
+		}
+		if r, err := ash.StatusMonitor().Report(v.t.Context()); err != nil || r.Safe != status.VerdictSafe {
+			v.t.Errorf("the new circle says %q, %v", r.SummaryText, err)
+		}
+		annaAtAsh.getPage("/").mustContain("Nothing can be shown here: your files are on the other side.")
+		annaAtAsh.getPage("/files/anna").mustContain("These files stayed with the other side", "Nothing is lost")
+		v.logIn(mill, "anna").getPage("/").mustContain("Your files are on this side only")
+		annaAtAsh.getPage("/lost/anna").mustContain("They stayed with Mill Lane and Oak Lane")
+		annaAtAsh.postForm("/lost/anna").mustContain("It has begun anew")
+		ash.MustWrite("anna", "/new.txt", []byte("on this side, too"))
+	})
+}

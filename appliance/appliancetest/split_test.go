@@ -1,0 +1,166 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"archive/zip"
+	"encoding/base64"
+	"html"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/provision/p2p/p2ptest"
+)
+
+// webCircleEnv is a circle with pages, in which robin keeps no box.
+type webCircleEnv struct {
+	*appliancetest.Env
+	t *testing.T
+}
+
+// withWebCircle runs a test with a house for each keeper.
+func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})
+		for i, keeper := range keepers {
+			name := []string{"Mill", "Oak", "Elm", "Ash"}[i]
+			if b := w.StartBox(strings.ToLower(name), name+" Lane", w.Net.AddMachine()); i == 0 {
+				b.CreateCircle("Henhouse", keeper)
+			} else {
+				b.Join(w.Boxes()[0], keeper)
+			}
+		}
+		first := w.Boxes()[0]
+		first.AddAccount("robin")
+		w.WaitForReplication(min(len(keepers), 3), 5*time.Minute)
+		first.MustWrite("robin", "/before.txt", []byte("from before"))
+		w.WaitUntil("level 2", time.Minute, func() bool {
+			return !slices.ContainsFunc(w.Boxes(), func(b *appliancetest.Box) bool { return b.Node().Level() < 2 })
+		})
+		fn(webCircleEnv{w, t}, w.Boxes())
+	})
+}
+
+// webSession is somebody who is logged in at a box, and read is a page that they got.
+type (
+	webSession struct {
+		t *testing.T
+		*appliancetest.Browser
+	}
+	webPage struct {
+		t *testing.T
+		appliancetest.Response
+	}
+)
+
+func (v webCircleEnv) logIn(b *appliancetest.Box, login string) webSession {
+	return webSession{v.t, b.LoggedInBrowser(login)}
+}
+
+func (r webSession) getPage(path string) webPage { return webPage{r.t, r.Get(path)} }
+
+func (r webSession) postForm(path string, fields ...string) webPage {
+	return webPage{r.t, r.Post(path, fields...)}
+}
+
+// postWithPassword posts a form with somebody's password.
+func (r webSession) postWithPassword(path, login string, fields ...string) webPage {
+	return r.postForm(path, append(fields, "password", appliancetest.PasswordFor(login))...)
+}
+
+func (r webPage) plainText() string {
+	return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(r.Body, " "))), " ")
+}
+
+func (r webPage) mustContain(texts ...string) webPage {
+	r.t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(r.plainText(), text) {
+			r.t.Fatalf("%s (%d) does not say %q: %s", r.Path, r.Status, text, r.plainText())
+		}
+	}
+	return r
+}
+
+// waitForPageText waits until a page has a text.
+func (v webCircleEnv) waitForPageText(session webSession, path, text string) {
+	v.t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); !strings.Contains(session.getPage(path).plainText(), text) && time.Now().Before(deadline); {
+		time.Sleep(2 * time.Second)
+	}
+	session.getPage(path).mustContain(text)
+}
+
+// checkDurableWrite waits until a box has a new file of robin's kept in so many houses.
+func (v webCircleEnv) checkDurableWrite(b *appliancetest.Box, path string, houses int) {
+	v.t.Helper()
+	v.WaitUntil(b.Name+" decides, and has its copies", 3*time.Minute, func() bool {
+		r, err := b.StatusMonitor().Report(v.t.Context())
+		s, _ := r.SpaceByName("robin")
+		return err == nil && !b.Node().Partitioned() && s.IsComplete() && len(s.Houses) == houses && s.VotingHouses == houses
+	})
+	if a := b.MustWrite("robin", path, []byte(path)); a.Copies < houses {
+		v.t.Errorf("%s is kept in %d houses, want %d", path, a.Copies, houses)
+	}
+}
+
+func (v webCircleEnv) checkZipEntry(response webPage, name, want string) {
+	v.t.Helper()
+	z, err := zip.NewReader(strings.NewReader(response.Body), int64(len(response.Body)))
+	if err != nil {
+		v.t.Fatalf("no zip (%d): %v", response.Status, err)
+	}
+	f, err := z.Open(name)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	if got, err := io.ReadAll(f); err != nil || string(got) != want {
+		v.t.Errorf("%s in the zip: %q, %v", name, got, err)
+	}
+}
+
+// Two keepers call a running box stolen. Its keeper logs in at home, reads why, takes her files, and goes on with them.
+func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		mill, oak, elm := boxes[0], boxes[1], boxes[2]
+		elm.MustWrite("cleo", "/hen.txt", []byte("hers"))
+		anna := v.logIn(mill, "anna")
+		text := anna.getPage("/circle/gone?box=elm").mustContain("do not call it stolen").plainText()
+		if strings.Index(text, "We go separate ways") > strings.Index(text, "It was stolen") {
+			v.t.Errorf("stolen is offered first: %s", text)
+		}
+		anna.postWithPassword("/circle/gone", "anna", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").mustContain("One more keeper")
+		time.Sleep(time.Second)
+		v.logIn(oak, "bela").postWithPassword("/circle/gone", "bela", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").mustContain("shut out")
+
+		time.Sleep(10 * time.Second)
+		elm.Crash()
+		elm.Start()
+		cleo := v.logIn(elm, "cleo")
+		cleo.getPage("/").mustContain("This box was reported as stolen.", "stays in this house only")
+		cleo.getPage("/circle").mustContain("The person anna and The person bela", "Take along: Your files", "Go on as a circle of our own", "Begin anew")
+		v.checkZipEntry(cleo.getPage("/zip/cleo/"), "hen.txt", "hers")
+		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("cleo:"+appliancetest.PasswordFor("cleo")))
+		if got := elm.NewBrowser().Do(http.MethodGet, "/dav/cleo/hen.txt", nil, "Authorization", basic); got.Body != "hers" {
+			v.t.Errorf("her file by WebDAV: %d %s", got.Status, got.Body)
+		}
+		robin := v.logIn(elm, "robin")
+		robin.getPage("/box/out").mustContain("its keeper decides")
+		robin.postWithPassword("/box/out/own", "robin", "circle", "Mine")
+		cleo.postForm("/box/out/own", "circle", "Elms", "password", "a thief's guess").mustContain("That is not your password")
+		cleo.postWithPassword("/box/out/own", "cleo", "circle", "Elms").mustContain("Elms has begun")
+		v.checkDurableWrite(elm, "/alone.txt", 1)
+		elm.MustHaveFile("cleo", "/hen.txt", []byte("hers"))
+		elm.AddAccount("dora")
+		if isActiveMember(v.t, mill, elm.ID()) {
+			v.t.Error("it is back")
+		}
+	})
+}

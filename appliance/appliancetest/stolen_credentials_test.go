@@ -1,0 +1,95 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/appliancetest"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// A thief uses a box before anybody misses it. Once it is marked as stolen, its app passwords and
+// all Digest hashes are dead, the people are told, and a keeper revokes the rest.
+func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, ctx, mill, oak, elm := v.t, v.t.Context(), boxes[0], boxes[1], boxes[2]
+		v.WaitUntil("level 3", time.Minute, func() bool { return elm.Node().Level() >= circlestate.CredentialOriginLevel })
+		appPassword := func(box *appliancetest.Box, name string) string {
+			_, password, err := box.Circle().AddAppPassword(ctx, "robin", name)
+			must(t, err)
+			return password
+		}
+		canAuthenticate := func(password string) (basic, digest bool) {
+			const path = "/dav/robin/before.txt"
+			challenge := sendClientRequest(v.Env, oak, "GET", path, "", "")
+			return sendClientRequest(v.Env, oak, "GET", path, "", basicAuth("robin", password)).Status == http.StatusOK,
+				sendClientRequest(v.Env, oak, "GET", path, "", digestAuth(challenge, "robin", password, path)).Status == http.StatusOK
+		}
+		ownerPassword, thiefPassword := appPassword(mill, "Laptop"), appPassword(elm, "Burner")
+		elm.AddAccount("eve")
+		invite, err := elm.Circle().InviteAccount(ctx, mustAccountID(t, elm, "cleo"), "mallory", "Mallory")
+		must(t, err)
+		must(t, elm.Circle().SetPassword(ctx, "robin", appliancetest.PasswordFor("robin"), "the thief chose this one"))
+		time.Sleep(5 * time.Second)
+		if basic, digest := canAuthenticate(thiefPassword); !basic || !digest {
+			t.Fatalf("before the theft: Basic %t, Digest %t", basic, digest)
+		}
+
+		for _, keeper := range []string{"anna", "bela"} {
+			_, err := mill.Circle().DeclareStolen(ctx, "elm", "", keeper, appliancetest.PasswordFor(keeper))
+			must(t, err)
+		}
+		v.WaitUntil("oak knows", time.Minute, func() bool { return !isActiveMember(t, oak, elm.ID()) })
+		fresh := appPassword(oak, "New laptop")
+		for _, c := range []struct {
+			name, password string
+			basic, digest  bool
+		}{{"made at the stolen box", thiefPassword, false, false}, {"older", ownerPassword, true, false}, {"newer", fresh, true, true}} {
+			if basic, digest := canAuthenticate(c.password); basic != c.basic || digest != c.digest {
+				t.Errorf("an app password that is %s: Basic %t, Digest %t", c.name, basic, digest)
+			}
+		}
+		if _, open := oak.Circle().LookupInvitation(invite.Code); open {
+			t.Error("the thief's invitation is still open")
+		}
+		for _, want := range []string{"An app password of The person robin was revoked", "the account of The person eve", "the password of The person robin", "Digest"} {
+			if !strings.Contains(eventLogFor(t, oak, "bela"), want) {
+				t.Errorf("the event log lacks %q:\n%s", want, eventLogFor(t, oak, "bela"))
+			}
+		}
+		robin := webSession{t, oak.NewBrowser()}
+		robin.postForm("/login", "login", "robin", "password", "the thief chose this one")
+		robin.getPage("/").mustContain("Check your account", "“Burner” was made there and no longer works", "Your password was last set there")
+
+		anna := v.logIn(mill, "anna")
+		anna.getPage("/").mustContain("Review what came from the stolen box", "2 accounts, passwords or links", "Choose a new, long password")
+		must(t, oak.Circle().SetPassword(ctx, "cleo", appliancetest.PasswordFor("cleo"), "one that the thief has no hash of"))
+		stolen, _ := oak.Circle().Roster().Box(elm.ID())
+		if oak.Circle().CredentialsAtRisk(mustAccountID(t, oak, "cleo"), stolen).Password {
+			t.Error("a password that was chosen after the theft is at risk")
+		}
+		var form []string
+		for _, m := range regexp.MustCompile(`name="(r[^"]*)" value="revoke"`).FindAllStringSubmatch(anna.getPage("/circle/review").Body, -1) {
+			form = append(form, m[1], "revoke")
+		}
+		anna.postForm("/circle/review", append(form, "password", "a guess")...).mustContain("That is not your password")
+		anna.postWithPassword("/circle/review", "anna", form...).mustContain("There is nothing to review")
+		for login, password := range map[string]string{"eve": appliancetest.PasswordFor("eve"), "robin": "the thief chose this one"} {
+			if _, _, err := mill.Accounts().Login(ctx, login, password); !errors.Is(err, account.ErrWrongCredentials) {
+				t.Errorf("%s logs in after the review: %v", login, err)
+			}
+		}
+		time.Sleep(5 * time.Second)
+		if basic, _ := canAuthenticate(fresh); basic {
+			t.Error("an app password that is younger than the thief's password still works")
+		}
+		v.waitForPageText(anna, "/circle", "certificate keys have been changed")
+	})
+}

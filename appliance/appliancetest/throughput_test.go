@@ -1,0 +1,228 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/files/space"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/statedir"
+	"redhen/raftnode/storage/chunk"
+)
+
+var transferMiB = flag.Int("line-mib", 24, "how much crosses the lines in the tests of large files")
+
+const (
+	uplinkRTT           = 100 * time.Millisecond
+	uplinkBitsPerSecond = 40e6
+	// uplinkPayloadRate is the bytes per second that a line leaves beside the headers of IP, UDP and QUIC.
+	uplinkPayloadRate = uplinkBitsPerSecond / 8 * 0.96
+)
+
+// throughputEnv is three houses whose routers queue for a round trip.
+type throughputEnv struct {
+	*appliancetest.Env
+	t               *testing.T
+	oak, mill, hill *appliancetest.Box
+}
+
+func withThroughputEnv(t *testing.T, fn func(s throughputEnv)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := throughputEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: uplinkRTT / 2}})}
+		startHouse := func(name string) *appliancetest.Box {
+			r := s.Net.AddRouter(p2ptest.FullCone)
+			r.LimitBandwidth(uplinkBitsPerSecond, 0, int(uplinkBitsPerSecond/8*uplinkRTT.Seconds()))
+			r.SetPortMapPolicy(p2ptest.PortMapAllow)
+			return s.StartBox(name, name+" house", r.AddMachine())
+		}
+		s.oak, s.mill, s.hill = startHouse("oak"), startHouse("mill"), startHouse("hill")
+		s.oak.CreateCircle("Henhouse", "ada")
+		time.Sleep(10 * time.Second) // the routers are asked for ports
+		s.mill.Join(s.oak, "bert")
+		s.hill.Join(s.oak, "carl")
+		s.WaitForReplication(3, 5*time.Minute)
+		fn(s)
+	})
+}
+
+func (s throughputEnv) openAdaSpace(b *appliancetest.Box) *space.FS {
+	fs, err := b.OpenUserSpace(s.t.Context(), "ada")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return fs
+}
+
+// workload is files by their paths.
+type workload map[string][]byte
+
+func videoWorkload() workload { return workload{"/film.mp4": randomBytes(1, *transferMiB<<20)} }
+
+func photoWorkload() workload {
+	l := workload{}
+	for i, remaining := 0, *transferMiB<<20; remaining > 0; i++ {
+		size := min(remaining, 3e6+i*1_700_003%5e6)
+		l[fmt.Sprintf("/%d.jpg", i)], remaining = randomBytes(byte(i), size), remaining-size
+	}
+	return l
+}
+
+// idealTransferTime is how long one line takes for it.
+func (l workload) idealTransferTime() time.Duration {
+	size := 0
+	for _, body := range l {
+		size += len(body)
+	}
+	return time.Duration(float64(size) / uplinkPayloadRate * float64(time.Second))
+}
+
+// uploadWorkload brings it over a home network, four files at a time.
+func (s throughputEnv) uploadWorkload(fs *space.FS, l workload) {
+	var all sync.WaitGroup
+	slots := make(chan struct{}, 4)
+	for path, body := range l {
+		slots <- struct{}{}
+		all.Go(func() {
+			defer func() { <-slots }()
+			if _, err := fs.Put(s.t.Context(), path, rateLimitedReader{bytes.NewReader(body), 100e6}, space.PutOptions{Size: int64(len(body))}); err != nil {
+				s.t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// waitForWorkload returns when a box has the bytes and the names of a load.
+func (s throughputEnv) waitForWorkload(b *appliancetest.Box, fs *space.FS, l workload) time.Time {
+	deadline := time.Now().Add(time.Minute + 3*l.idealTransferTime())
+	retryUntilOK := func(try func() error) {
+		for try() != nil && time.Now().Before(deadline) {
+			time.Sleep(20 * time.Millisecond)
+		}
+	}
+	for path, body := range l {
+		for part := range slices.Chunk(body, chunk.MaxSize) {
+			name := chunk.Sum(part).String()
+			retryUntilOK(func() error {
+				_, err := os.Stat(filepath.Join(b.StateDir, statedir.ChunksDir, name[:2], name))
+				return err
+			})
+		}
+		retryUntilOK(func() error { _, err := fs.Stat(s.t.Context(), path); return err })
+	}
+	return time.Now()
+}
+
+// startSmallWrites writes a small file twice a second until the function is called, which checks how long that took.
+func (s throughputEnv) startSmallWrites(fs *space.FS) (check func()) {
+	var took []time.Duration
+	var writer sync.WaitGroup
+	stop := make(chan struct{})
+	writer.Go(func() {
+		for i := 0; ; i++ {
+			select {
+			case <-stop:
+				return
+			case <-time.After(400 * time.Millisecond):
+			}
+			start := time.Now()
+			if a, err := fs.Put(s.t.Context(), fmt.Sprint("/note ", i), bytes.NewReader([]byte("milk")), space.PutOptions{}); err != nil || a.Copies < 2 {
+				s.t.Errorf("a note: %+v, %v", a, err)
+			}
+			took = append(took, time.Since(start))
+		}
+	})
+	return func() {
+		close(stop)
+		writer.Wait()
+		slices.Sort(took)
+		median, worst := took[len(took)/2], took[len(took)-1]
+		s.t.Logf("small writes meanwhile: %v at the median, %v at most", median, worst)
+		if median > 18*uplinkRTT/10 || worst > 4*uplinkRTT {
+			s.t.Error("they waited behind bulk")
+		}
+	}
+}
+
+// checkTransferTime checks a time against a multiple of one line's. QUIC begins slowly, and questions and names take round trips.
+func (s throughputEnv) checkTransferTime(what string, took time.Duration, l workload, factor float64, roundTrips time.Duration) {
+	s.t.Logf("%s after %v: %.3f times one line's %v", what, took, took.Seconds()/l.idealTransferTime().Seconds(), l.idealTransferTime())
+	if limit := time.Duration(factor*float64(l.idealTransferTime())) + roundTrips*uplinkRTT; took > limit {
+		s.t.Errorf("want at most %v", limit)
+	}
+}
+
+func forEachWorkload(t *testing.T, fn func(s throughputEnv, l workload)) {
+	for name, l := range map[string]func() workload{"film": videoWorkload, "photos": photoWorkload} {
+		t.Run(name, func(t *testing.T) { withThroughputEnv(t, func(s throughputEnv) { fn(s, l()) }) })
+	}
+}
+
+// The writer's line is full and carries each byte once, the third copy is made while the second
+// is, and a small write hardly notices.
+func TestThroughput_LargeFilesSaturateUplink(t *testing.T) {
+	forEachWorkload(t, func(s throughputEnv, l workload) {
+		oak, mill, hill := s.openAdaSpace(s.oak), s.openAdaSpace(s.mill), s.openAdaSpace(s.hill)
+		start, check := time.Now(), s.startSmallWrites(oak)
+		var arrivedAt [2]time.Time
+		var all sync.WaitGroup
+		all.Go(func() { s.uploadWorkload(oak, l) })
+		all.Go(func() { arrivedAt[0] = s.waitForWorkload(s.mill, mill, l) })
+		all.Go(func() { arrivedAt[1] = s.waitForWorkload(s.hill, hill, l) })
+		all.Wait()
+		check()
+		s.checkTransferTime("in the second house", min(arrivedAt[0].Sub(start), arrivedAt[1].Sub(start)), l, 1.02, 16)
+		s.checkTransferTime("in the third house", max(arrivedAt[0].Sub(start), arrivedAt[1].Sub(start)), l, 1.08, 28)
+	})
+}
+
+// A house that returns fills the lines of both others, and who reads there meanwhile goes first.
+func TestThroughput_CatchUpUsesBothPeers(t *testing.T) {
+	forEachWorkload(t, func(s throughputEnv, l workload) {
+		s.hill.Stop()
+		oak, last := s.openAdaSpace(s.oak), workload{"/last.jpg": randomBytes(200, 1e6)}
+		s.uploadWorkload(oak, l)
+		s.waitForWorkload(s.mill, s.openAdaSpace(s.mill), l)
+		s.uploadWorkload(oak, last)
+		s.hill.Start()
+		s.WaitUntil("hill fetches", time.Minute, func() bool {
+			fs, err := s.hill.OpenUserSpace(s.t.Context(), "ada")
+			if err == nil {
+				_, err = fs.Stat(s.t.Context(), "/last.jpg")
+			}
+			return err == nil
+		})
+		hill := s.openAdaSpace(s.hill)
+		start, check := time.Now(), s.startSmallWrites(oak)
+		time.Sleep(1200 * time.Millisecond)
+		s.checkTransferTime("read", s.measureRead(hill, "/last.jpg"), last, 1.1, 3)
+		s.checkTransferTime("caught up", s.waitForWorkload(s.hill, hill, l).Sub(start), l, 0.52, 15)
+		check()
+	})
+}
+
+// measureRead returns how long it takes to read a file.
+func (s throughputEnv) measureRead(fs *space.FS, path string) time.Duration {
+	start := time.Now()
+	f, err := fs.Open(s.t.Context(), path)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer f.Close()
+	if _, err := io.Copy(io.Discard, f); err != nil {
+		s.t.Fatal(err)
+	}
+	return time.Since(start)
+}

@@ -1,0 +1,139 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/pair"
+	"redhen/provision/wire"
+)
+
+// memberOnlyProtocols are the protocols of a box for members only. A new one belongs into this
+// list, and is then known to refuse strangers.
+func memberOnlyProtocols() []string {
+	return []string{
+		"/redhen/beat/1", "/redhen/book/1", "/redhen/call/1", "/redhen/chunk-get/1", "/redhen/chunk-put/1", "/redhen/drill/1", "/redhen/file/1", "/redhen/flood/1",
+		"/redhen/frames/1", "/redhen/free/1", "/redhen/have/1", "/redhen/home/1", "/redhen/knock/1", "/redhen/read/1", "/redhen/settle/1", "/redhen/state/1", "/redhen/status/1",
+		"/redhen/chunk-round/1", "/redhen/keeps/1", "/redhen/married/1", "/redhen/marry/1", "/redhen/parting/1",
+		"/redhen/chunk-fetch/1", "/redhen/hint/1", "/redhen/marker/1",
+		"/redhen/prints/1", "/redhen/relied/1", "/redhen/remind/1", "/redhen/room/1", "/redhen/visitor/1", "/redhen/vouch/1", "/redhen/weigh/1",
+	}
+}
+
+// libp2pProtocols are the protocols of libp2p that a box answers: names and addresses of a
+// connection that the gater let in, relaying with an access list, hole punching.
+func libp2pProtocols() []string {
+	return []string{
+		"/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/ipfs/ping/1.0.0", "/libp2p/circuit/relay/0.2.0/hop",
+		"/libp2p/circuit/relay/0.2.0/stop", "/libp2p/dcutr",
+	}
+}
+
+// A box that nobody let in gets nothing out of any protocol: while no door is open
+// not even a connection; while one is, for pairing, only that.
+func TestProtocols_RefuseUnknownPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "ada")
+		mill := w.StartBox("mill", "Mill Lane", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		mill.Join(oak, "bert")
+		w.WaitForReplication(2, 5*time.Minute)
+		all := oak.Host().Protocols()
+		for _, p := range all {
+			if p != pair.Protocol && !slices.Contains(memberOnlyProtocols(), p) && !slices.Contains(libp2pProtocols(), p) {
+				t.Errorf("%s is not in any list: who may open it?", p)
+			}
+		}
+		for _, p := range memberOnlyProtocols() {
+			if !slices.Contains(all, p) {
+				t.Errorf("%s is in the list and not served", p)
+			}
+		}
+
+		checkUnknownPeerIsRefused(t, w, oak) // the door is open still: the ticket was used a moment ago
+		time.Sleep(time.Hour)
+		before, millBefore := oak.TakeSnapshot(), mill.TakeSnapshot()
+		for _, box := range []*appliancetest.Box{oak, mill} {
+			peer := p2ptest.StartBox(t, w.Net.AddMachine(), p2p.Config{Key: newRandomKey(t)})
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			err := peer.ConnectPartner(ctx, p2p.PairingTarget{Box: box.ID(), Addrs: box.Host().Addrs(), Relay: oak.ID(), RelayAddr: oak.Machine.Addr()})
+			cancel()
+			if err == nil {
+				t.Errorf("%s let a stranger connect", box.Name)
+			}
+			if n := len(oak.Log.Lines("stranger turned away", string(peer.Self()))); n != 1 {
+				t.Errorf("oak's log says so %d times, want once", n)
+			}
+		}
+		oak.CreateTicket()
+		checkUnknownPeerIsRefused(t, w, oak)
+		changed := oak.TakeSnapshot().ChangesSince(before)
+		if changed = slices.DeleteFunc(changed, func(n string) bool { return n == "tickets" }); len(changed) > 0 {
+			t.Errorf("changed at oak: %q", changed)
+		}
+		if changed := mill.TakeSnapshot().ChangesSince(millBefore); len(changed) > 0 {
+			t.Errorf("changed at mill: %q", changed)
+		}
+	})
+}
+
+// checkUnknownPeerIsRefused has a stranger try every protocol of ours while the door is open.
+func checkUnknownPeerIsRefused(t *testing.T, w *appliancetest.Env, box *appliancetest.Box) {
+	t.Helper()
+	peer := p2ptest.StartBox(t, w.Net.AddMachine(), p2p.Config{Key: newRandomKey(t)})
+	defer peer.Stop()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := peer.ConnectPartner(ctx, p2p.PairingTarget{Box: box.ID(), Addrs: box.Host().Addrs()}); err != nil {
+		t.Fatalf("the door is not open: %v", err)
+	}
+	for _, protocol := range memberOnlyProtocols() {
+		if got, err := probeProtocol(ctx, peer, box.ID(), protocol); err == nil || len(got) > 0 {
+			t.Errorf("%s answers a stranger: %x, %v", protocol, got, err)
+		}
+	}
+	if n := len(box.Log.Lines("stranger turned away", string(peer.Self()))); n != 1 {
+		t.Errorf("the log says so %d times, want once", n)
+	}
+	got, err := probeProtocol(ctx, peer, box.ID(), pair.Protocol)
+	if err != nil || len(got) == 0 || len(got) > 32 || len(box.Log.Lines("box refused", peer.Self().Short())) != 1 {
+		t.Errorf("pairing answers nonsense with %x, %v; log %q", got, err, box.Log.Lines("box refused"))
+	}
+	if strings.Contains(string(got), "Henhouse") {
+		t.Error("the circle's name was told")
+	}
+}
+
+// probeProtocol opens a stream, says something, and returns what is answered within seconds.
+func probeProtocol(ctx context.Context, peer *p2ptest.Box, to ident.BoxID, protocol string) ([]byte, error) {
+	s, err := peer.Open(ctx, to, protocol)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Reset()
+	s.SetDeadline(time.Now().Add(20 * time.Second))
+	if err := wire.Write(s, map[int]any{1: 1}); err != nil {
+		return nil, err
+	}
+	if err := s.CloseWrite(); err != nil {
+		return nil, err
+	}
+	got, err := io.ReadAll(io.LimitReader(s, 1<<10))
+	if err == nil && len(got) == 0 {
+		err = errors.New("ended without a word")
+	}
+	return got, err
+}

@@ -1,0 +1,195 @@
+package circlemerge
+
+import (
+	"slices"
+
+	"redhen/appliance/account"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// PreviewText is what people read before their circle joins another one, in whole sentences.
+type PreviewText struct {
+	Heading        string   `json:"head"`
+	TargetCircle   string   `json:"there"`            // whom they join
+	Effects        []string `json:"happens"`          // what comes along, and who can read it
+	NameChanges    []string `json:"names,omitempty"`  // that change
+	NotTransferred []string `json:"behind,omitempty"` // what cannot come along
+	OtherApprovers string   `json:"asked,omitempty"`  // who else has to agree
+}
+
+// DescribePreview tells what an outlook means for this circle, to one of its people.
+func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePreview, reader ident.AccountID) (b PreviewText, err error) {
+	err = r.readState(func(v circlestate.View) error {
+		mine := v.Roster()
+		users := slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.Removed })
+		b = PreviewText{
+			Heading:      w.Translate("marry.head", "ours", mine.Name(), "theirs", o.Name),
+			TargetCircle: w.Translate("marry.there", "theirs", o.Name, "n", o.UserCount, "houses", w.JoinList(o.Houses)),
+			Effects: []string{
+				w.Translate("marry.name", "ours", mine.Name(), "theirs", o.Name),
+				w.Translate("marry.comes", "people", w.JoinList(sortedFullNames(users))),
+				w.Translate("marry.read", "keepers", w.JoinList(o.Keepers)),
+			},
+			NameChanges:    append(loginChangeLines(w, v, o.RenamedLogins), renameLines(w, mine, o)...),
+			NotTransferred: r.notTransferredLines(w, v, users),
+		}
+		b.Effects = append(b.Effects, reunionLines(w, o)...)
+		e, _ := v.PendingMerge()
+		others := slices.DeleteFunc(e.BoxesWithoutConsent(mine), func(b roster.Box) bool { return b.Keeper == reader })
+		if len(others) > 0 {
+			b.OtherApprovers = w.Translate("marry.asked", "keepers", w.JoinList(keeperNames(v, others)))
+		}
+		return nil
+	})
+	return b, err
+}
+
+// reunionLines say what it means that the two were one circle before, if they were.
+func reunionLines(w *i18n.Translator, o circlestate.MergePreview) []string {
+	if o.CommonSpaceCount == 0 {
+		return nil
+	}
+	return []string{w.Translate("marry.twins"), w.Translate("marry.twins.removed"), w.Translate("marry.twins.sides")}
+}
+
+func sortedFullNames(users []circlestate.Account) (names []string) {
+	for _, a := range users {
+		names = append(names, account.FullName(a))
+	}
+	slices.Sort(names)
+	return names
+}
+
+func keeperNames(v circlestate.View, boxes []roster.Box) []string {
+	return sortedFullNames(slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool {
+		return !slices.ContainsFunc(boxes, func(b roster.Box) bool { return b.Keeper == a.ID })
+	}))
+}
+
+func loginChangeLines(w *i18n.Translator, v circlestate.View, logins []circlestate.RenamedLogin) (lines []string) {
+	for _, l := range logins {
+		a, _ := v.Account(l.Account)
+		lines = append(lines, w.Translate("marry.login", "name", account.FullName(a), "was", l.OldName, "now", l.NewName))
+	}
+	return lines
+}
+
+func renameLines(w *i18n.Translator, mine *roster.State, o circlestate.MergePreview) (lines []string) {
+	for _, b := range mine.Members() {
+		h, _ := mine.House(b.House)
+		planned := o.Box(b.ID)
+		if line := w.Translate("marry.house", "was", h.Name, "now", planned.House); planned.Box != "" && planned.House != h.Name && !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+		if planned.Box != "" && planned.Name != b.Name && (planned.Name != planned.House || b.Name != h.Name) {
+			lines = append(lines, w.Translate("marry.box", "was", b.Name, "now", planned.Name))
+		}
+	}
+	return lines
+}
+
+// notTransferredLines names what this circle has that cannot come along.
+func (r *Coordinator) notTransferredLines(w *i18n.Translator, v circlestate.View, users []circlestate.Account) (lines []string) {
+	name := r.cfg.PublicName()
+	if name != "" {
+		lines = append(lines, w.Translate("marry.left.name", "name", name))
+	}
+	if name != "" && slices.ContainsFunc(v.Spaces(), func(s circlestate.Space) bool { return len(v.ShareLinks(s.ID)) > 0 }) {
+		lines = append(lines, w.Translate("marry.left.links"))
+	}
+	if with := slices.DeleteFunc(slices.Clone(users), func(a circlestate.Account) bool { return len(a.Passkeys) == 0 }); len(with) > 0 {
+		lines = append(lines, w.Translate("marry.left.passkeys", "people", w.JoinList(sortedFullNames(with))))
+	}
+	if r.cfg.HasRentedRelay() {
+		lines = append(lines, w.Translate("marry.left.relay"))
+	}
+	return append(lines, w.Translate("marry.left.rest"))
+}
+
+// Describe tells a keeper who asks to come: a heading, and sentences.
+func (s Applicant) Describe(w *i18n.Translator) (heading string, lines []string) {
+	var houses []string
+	for _, b := range s.Preview.Boxes {
+		if !slices.Contains(houses, b.House) {
+			houses = append(houses, b.House)
+		}
+	}
+	lines = []string{
+		w.Translate("marry.suitor.who", "name", s.Proposer, "people", w.JoinList(s.Users), "houses", w.JoinList(houses)),
+		w.Translate("marry.suitor.name", "ours", s.Preview.Name),
+		w.Translate("marry.suitor.read", "keepers", w.JoinList(s.Keepers)),
+	}
+	for _, l := range s.Preview.RenamedLogins {
+		lines = append(lines, w.Translate("marry.suitor.login", "was", l.OldName, "now", l.NewName))
+	}
+	return w.Translate("marry.suitor", "theirs", s.CircleName), append(lines, reunionLines(w, s.Preview)...)
+}
+
+// DescribeStatus says how it stands, to one of the circle's people: a heading, and sentences. Both are empty while Single.
+func (r *Coordinator) DescribeStatus(w *i18n.Translator, s Status, reader ident.AccountID) (heading string, lines []string) {
+	if b := s.PendingRejoin; b != nil {
+		return w.Translate("marry.behind", "theirs", b.Circle), []string{w.Translate("marry.behind.text", "place", w.FormatPlace(b.Box, b.House))}
+	}
+	_ = r.readState(func(v circlestate.View) error { // without a circle it is Single
+		heading, lines = r.describeStage(w, v, s, reader)
+		return nil
+	})
+	if s.InviterOffline && s.Stage != StageCancelled {
+		lines = append(lines, w.Translate("marry.away"))
+	}
+	if s.Stalled {
+		lines = append(lines, w.Translate("marry.stuck"))
+	}
+	return heading, lines
+}
+
+func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s Status, reader ident.AccountID) (heading string, lines []string) {
+	e, mine := s.PendingMerge, v.Roster()
+	names := []any{"ours", mine.Name(), "theirs", e.Preview.Name}
+	switch s.Stage {
+	case StageAwaitingApproval:
+		lines = []string{w.Translate("marry.asking.text", names...)}
+	case StageAwaitingConsent:
+		lines = []string{w.Translate("marry.agreeing.text", names...)}
+	case StageTransferring:
+		return w.Translate("marry.moving", names...), []string{w.Translate("marry.moving.text")}
+	case StageCancelled:
+		line := s.Refusal.Translate(w)
+		if by, ok := v.Account(e.Account); ok {
+			line = w.Translate("marry.off.by", "name", account.FullName(by))
+		}
+		return w.Translate("marry.off", names...), []string{line}
+	case StageMerged:
+		own := slices.DeleteFunc(slices.Clone(s.CompletedMerge.RenamedLogins), func(l circlestate.RenamedLogin) bool { return l.Account != reader })
+		lines = []string{w.Translate("marry.done.text", "was", s.CompletedMerge.Name)}
+		for _, l := range own {
+			lines = append(lines, w.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName))
+		}
+		return w.Translate("marry.done", "ours", mine.Name()), lines
+	default:
+		return "", nil
+	}
+	if len(s.AwaitingConsent) > 0 {
+		lines = append(lines, w.Translate("marry.asked", "keepers", w.JoinList(keeperNames(v, s.AwaitingConsent))))
+	} else if by, _ := mine.Box(e.ContactBox); e.ContactBox != r.self {
+		house, _ := mine.House(by.House)
+		lines = append(lines, w.Translate("marry.by", "place", w.FormatPlace(by.Name, house.Name)))
+	}
+	return w.Translate("marry.head", names...), lines
+}
+
+// RecentLoginChange returns the login name that a person got lately because theirs was taken; false if they did not.
+func (r *Coordinator) RecentLoginChange(who ident.AccountID) (l circlestate.RenamedLogin, ok bool) {
+	_ = r.readState(func(v circlestate.View) error { // without a circle nobody did
+		for _, m := range v.CompletedMerges() {
+			if i := slices.IndexFunc(m.RenamedLogins, func(l circlestate.RenamedLogin) bool { return l.Account == who }); i >= 0 && r.isRecent(m.Time) {
+				l, ok = m.RenamedLogins[i], true
+			}
+		}
+		return nil
+	})
+	return l, ok
+}

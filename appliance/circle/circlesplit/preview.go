@@ -1,0 +1,285 @@
+package circlesplit
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Preview is what a keeper should know before they sign that boxes go their own way.
+type Preview struct {
+	Leaving, Staying BoxList
+	// Voluntary says that the keeper is one of those who go; then all of these sign. Else the others do.
+	Voluntary bool
+	// Signed are the keepers who have, Asked those who may, and Needs is how many of these must.
+	Signed           []status.User
+	PendingSigners   []status.User
+	SignaturesNeeded int
+	// SignersWithoutKey are those of Asked who cannot sign since a new password.
+	SignersWithoutKey []status.User
+	// OnlyLeaving and OnlyStaying are the people with files that one side alone would have.
+	OnlyLeaving, OnlyStaying []AffectedOwner
+	// OutdatedBoxes are the boxes that must be updated first.
+	OutdatedBoxes BoxList
+	// Partitioned: too few houses are in reach to decide it.
+	Partitioned bool
+
+	body       roster.SplitBody
+	petitionID [32]byte // zero: nobody has signed
+}
+
+// AffectedOwner is somebody whose files stand on one side alone.
+type AffectedOwner struct {
+	status.User
+	PersonalFiles bool // their own
+	Albums        int  // of which they are the owner; what those are called is not for every keeper to know
+	Sites         int
+	// Copying says that all of it is being copied to the other side.
+	Copying bool
+
+	spacesToCopy []ident.ShardID
+}
+
+// Translate names what it is about.
+func (h AffectedOwner) Translate(w *i18n.Translator) string {
+	switch sites := w.Translate("part.sites", "name", h.Name, "n", h.Sites); {
+	case h.Sites > 0 && h.Albums == 0 && !h.PersonalFiles:
+		return sites
+	case h.Sites > 0:
+		h.Sites = 0
+		return w.Translate("part.with-sites", "things", h.Translate(w), "sites", sites)
+	case h.Albums == 0:
+		return w.Translate("part.files", "name", h.Name)
+	case h.PersonalFiles:
+		return w.Translate("part.files.albums", "name", h.Name, "n", h.Albums)
+	}
+	return w.Translate("part.albums", "name", h.Name, "n", h.Albums)
+}
+
+// HasOneSidedData reports whether one side would lack somebody's files.
+func (o Preview) HasOneSidedData() bool { return len(o.OnlyLeaving)+len(o.OnlyStaying) > 0 }
+
+// HasSignatures reports whether somebody has signed.
+func (o Preview) HasSignatures() bool { return len(o.Signed) > 0 }
+
+// NeedsSignatureFrom reports whether a keeper's word is still wanted.
+func (o Preview) NeedsSignatureFrom(user ident.AccountID) bool {
+	return o.SignaturesNeeded > 0 && containsUser(o.PendingSigners, user)
+}
+
+// IsSignedBy reports whether a keeper has signed.
+func (o Preview) IsSignedBy(user ident.AccountID) bool { return containsUser(o.Signed, user) }
+
+func containsUser(users []status.User, user ident.AccountID) bool {
+	return slices.ContainsFunc(users, func(p status.User) bool { return p.ID == user })
+}
+
+// FormatUserNames lists people.
+func FormatUserNames(w *i18n.Translator, users []status.User) string {
+	var names []string
+	for _, p := range users {
+		names = append(names, p.Name)
+	}
+	return w.JoinList(names)
+}
+
+// DescribeOneSidedData says in sentences whose only copies stand on either side.
+func (o Preview) DescribeOneSidedData(w *i18n.Translator) (lines []string) {
+	addLine := func(at BoxList, holders []AffectedOwner) {
+		var what []string
+		for _, h := range holders {
+			what = append(what, h.Translate(w))
+		}
+		if len(what) > 0 {
+			lines = append(lines, w.Translate("part.only", "houses", at.Translate(w), "what", w.JoinList(what)))
+		}
+	}
+	addLine(o.Leaving, o.OnlyLeaving)
+	addLine(o.Staying, o.OnlyStaying)
+	if len(lines) == 0 {
+		return []string{w.Translate("part.both")}
+	}
+	return lines
+}
+
+// DescribeSigners says whose word it takes, and who has to get theirs back first.
+func (o Preview) DescribeSigners(w *i18n.Translator) string {
+	if o.SignaturesNeeded == 0 || len(o.SignersWithoutKey) == 0 {
+		return o.describeRequiredSignatures(w)
+	}
+	return o.describeRequiredSignatures(w) + " " + w.Translate("signs.wordless", "names", FormatUserNames(w, o.SignersWithoutKey))
+}
+
+func (o Preview) describeRequiredSignatures(w *i18n.Translator) string {
+	switch {
+	case o.SignaturesNeeded == 0:
+		return w.Translate("part.signed.all", "houses", o.Staying.Translate(w))
+	case o.SignaturesNeeded == len(o.PendingSigners):
+		return w.Translate("part.signs.each", "names", FormatUserNames(w, o.PendingSigners))
+	}
+	return w.Translate("part.signs.some", "names", FormatUserNames(w, o.PendingSigners), "n", o.SignaturesNeeded)
+}
+
+// CheckCanSign is why nobody can sign just now, nil when they can.
+func (o Preview) CheckCanSign(w *i18n.Translator) error {
+	var old []string
+	for _, p := range o.OutdatedBoxes {
+		old = append(old, w.FormatPlace(p.Box, p.House))
+	}
+	switch {
+	case len(old) > 0:
+		return refuse("part.no.old-box", "boxes", w.JoinList(old))
+	case o.Partitioned:
+		return refuse("part.no.apart")
+	case o.SignaturesNeeded > len(o.PendingSigners):
+		return refuse("part.no.too-few")
+	}
+	return nil
+}
+
+// Preview tells a keeper what it means if boxes part. They are named as circle.Circle.FindBox finds them.
+func (p *Manager) Preview(ctx context.Context, boxes []string, keeper ident.AccountID) (o Preview, err error) {
+	if p.Exclusion() != nil {
+		return o, circle.ErrExcluded
+	}
+	leaving, err := p.resolveBoxes(boxes)
+	if err != nil {
+		return o, err
+	}
+	report, err := p.cfg.Status.Report(ctx)
+	if err != nil {
+		return o, err
+	}
+	partitioned := p.cfg.Node.Partitioned()
+	err = p.readState(func(v circlestate.View) error {
+		r := v.Roster()
+		places := filterBoxes(r, func(b roster.Box) bool { return slices.Contains(leaving, b.ID) })
+		o = newPreview(v, roster.SplitBody{Circle: r.Circle(), Boxes: places.rosterRefs(r), Voluntary: places.HasKeeper(keeper), Time: p.cfg.Now().UnixMilli()})
+		if _, isKeeper := r.KeeperKey(keeper); !isKeeper {
+			return circle.ErrNotKeeper
+		}
+		if len(o.Staying) == 0 {
+			return refuse("part.no.all")
+		}
+		o.OutdatedBoxes, o.Partitioned = newBoxList(r, v.BoxesBelowLevel(roster.KindSplit.Level())), partitioned
+		o.OnlyLeaving, o.OnlyStaying = ownersOnlyOnSide(v, report, o.Leaving, o.Staying), ownersOnlyOnSide(v, report, o.Staying, o.Leaving)
+		return nil
+	})
+	return o, err
+}
+
+func (p *Manager) resolveBoxes(names []string) (boxes []ident.BoxID, _ error) {
+	for _, name := range names {
+		b, err := p.cfg.Circle.FindBox(name)
+		if err != nil {
+			return nil, err
+		}
+		if b.Status != roster.StatusActive && b.Status != roster.StatusLost {
+			return nil, refuse("part.no.left", "box", b.Name)
+		}
+		boxes = append(boxes, b.ID)
+	}
+	if len(boxes) == 0 || len(boxes) > roster.MaxSplitBoxes {
+		return nil, refuse("part.no.which", "n", roster.MaxSplitBoxes)
+	}
+	return boxes, nil
+}
+
+// newPreview says who goes and who signs. Where a petition says the same, it is that one, so that the signatures come together.
+func newPreview(v circlestate.View, body roster.SplitBody) Preview {
+	r, o := v.Roster(), Preview{body: body, Voluntary: body.Voluntary}
+	var signed roster.Change
+	for _, p := range v.DistinctPetitions() {
+		if b, err := p.Change.SplitBody(); err == nil && b.Voluntary == body.Voluntary && slices.Equal(b.Boxes, body.Boxes) {
+			o.body, o.petitionID, signed = b, p.ID(), p.Change
+		}
+	}
+	o.Leaving = filterBoxes(r, func(b roster.Box) bool {
+		return slices.ContainsFunc(body.Boxes, func(l roster.BoxRevision) bool { return l.Box == b.ID })
+	})
+	o.Staying = filterBoxes(r, func(b roster.Box) bool { return r.IsActive(b.ID) && !o.Leaving.Contains(b.ID) })
+	names := account.DisplayNames(v.Accounts())
+	for _, b := range newBoxList(r, r.Members()) {
+		user := status.User{ID: b.Keeper, Name: names[b.Keeper]}
+		switch key, _ := r.KeeperKey(b.Keeper); {
+		case o.Leaving.HasKeeper(b.Keeper) != o.Voluntary, containsUser(o.Signed, user.ID), containsUser(o.PendingSigners, user.ID):
+		case signed.IsSignedBy(key):
+			o.Signed = append(o.Signed, user)
+		default:
+			if o.PendingSigners = append(o.PendingSigners, user); !v.HasKeeperKey(user.ID) {
+				o.SignersWithoutKey = append(o.SignersWithoutKey, user)
+			}
+		}
+	}
+	if o.SignaturesNeeded = len(o.PendingSigners); !o.Voluntary {
+		o.SignaturesNeeded = max(0, r.RemovalThreshold(roster.RemoveBody{Box: o.Leaving[0].ID})-len(o.Signed))
+	}
+	return o
+}
+
+// PendingSplits returns the partings that somebody has signed, without what they mean for files.
+func (p *Manager) PendingSplits() (list []Preview) {
+	_ = p.readState(func(v circlestate.View) error { // without a circle there are none
+		for _, pet := range v.DistinctPetitions() {
+			if body, err := pet.Change.SplitBody(); err == nil {
+				list = append(list, newPreview(v, body))
+			}
+		}
+		return nil
+	})
+	return list
+}
+
+// ownersOnlyOnSide returns the people with a space that is placed at one side, and not whole at the other.
+func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxList) (list []AffectedOwner) {
+	names := account.DisplayNames(v.Accounts())
+	for _, s := range v.Spaces() {
+		here, there := holdersOnSide(v, s.ID, side), holdersOnSide(v, s.ID, other)
+		if s.DeletedAt != 0 || !hasCompleteReplica(report, s.ID, here) || hasCompleteReplica(report, s.ID, there) {
+			continue
+		}
+		i := slices.IndexFunc(list, func(h AffectedOwner) bool { return h.ID == s.Owner })
+		if i < 0 {
+			owner, _ := v.Account(s.Owner)
+			i, list = len(list), append(list, AffectedOwner{User: status.User{ID: s.Owner, Name: cmp.Or(names[s.Owner], owner.Name)}, Copying: true})
+		}
+		h := &list[i]
+		switch {
+		case v.IsPersonalSpace(s):
+			h.PersonalFiles = true
+		case s.Site != nil:
+			h.Sites++
+		default:
+			h.Albums++
+		}
+		if len(there) == 0 {
+			h.Copying, h.spacesToCopy = false, append(h.spacesToCopy, s.ID)
+		}
+	}
+	collation.Sort(list, func(h AffectedOwner) string { return h.Name })
+	return list
+}
+
+// holdersOnSide returns the boxes of a side that are to hold a space.
+func holdersOnSide(v circlestate.View, space ident.ShardID, side BoxList) BoxList {
+	p, _ := v.Placement(space)
+	return slices.DeleteFunc(slices.Clone(side), func(b BoxInfo) bool { return p.ReplicaIDAt(b.ID) == 0 })
+}
+
+// hasCompleteReplica reports whether one of some holders has all of a space. One that cannot be asked is taken to.
+func hasCompleteReplica(r status.Report, space ident.ShardID, holders BoxList) bool {
+	i := slices.IndexFunc(r.Spaces, func(s status.Space) bool { return s.ID == space })
+	return slices.ContainsFunc(holders, func(b BoxInfo) bool {
+		brief, known := r.PreviewRemoval(i18n.English(), b.ID)
+		return i < 0 || !known || !brief.Reachable || !r.Spaces[i].Known || slices.Contains(r.Spaces[i].Houses, b.House)
+	})
+}

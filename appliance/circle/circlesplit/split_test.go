@@ -1,0 +1,170 @@
+package circlesplit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/wire"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/storage/kv"
+)
+
+// fakeSide is the records of a circle as its first box has them, and all else that Partings ask for.
+type fakeSide struct {
+	Node
+	Circle
+	t        *testing.T
+	machine  circlestate.StateMachine
+	state    *kv.Layer
+	index    uint64
+	proposer ident.BoxID
+}
+
+func (s *fakeSide) ViewCircleState(fn func(circlestate.View) error) error { return fn(s.view()) }
+func (s *fakeSide) view() circlestate.View                                { return s.machine.View(s.state) }
+func (s *fakeSide) Partitioned() bool                                     { return false }
+func (s *fakeSide) LatestRoster() *roster.State                           { return s.view().Roster() }
+func (s *fakeSide) Report(context.Context) (status.Report, error)         { return status.Report{}, nil }
+
+func (s *fakeSide) FindBox(id string) (roster.Box, error) {
+	b, _ := s.LatestRoster().Box(ident.BoxID(id))
+	return b, nil
+}
+
+func (s *fakeSide) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	s.index++
+	c.ID, c.Proposer, c.Time = [16]byte{byte(s.index >> 8), byte(s.index)}, s.proposer, time.Now().UnixMilli()
+	return s.machine.Apply(s.state, s.index, c)
+}
+
+func (s *fakeSide) mustApply(c circlestate.Command) {
+	s.t.Helper()
+	if out, err := s.ProposeCommand(s.t.Context(), c); err != nil || out.Code != circlestate.Done {
+		s.t.Fatalf("%q, %v", out.Code, err)
+	}
+}
+
+func testKey(n byte) ident.Key {
+	k, _ := ident.KeyFromSeed(append(make([]byte, 31), n)) // it has the length
+	return k
+}
+
+func testAccount(n byte) circlestate.Account {
+	return circlestate.Account{ID: ident.AccountID(fmt.Sprintf("%016x", n)), Name: fmt.Sprint("person", n), KeeperKey: testKey(100 + n).Public()}
+}
+
+// newTwoHouseCircle are the boxes and keepers 1 and 2, at level 1. Person 3 keeps no box, and has files at both.
+func newTwoHouseCircle(t *testing.T) (*fakeSide, *Manager) {
+	mill, oak := testKey(1), testKey(2)
+	s := &fakeSide{t: t, state: kv.NewLayer(kv.EmptyReader{}), proposer: mill.BoxID()}
+	anna, bela, robin := testAccount(1), testAccount(2), testAccount(3)
+	s.mustApply(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: anna, Change: roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Hens", Box: mill.BoxID(), BoxName: "mill", House: ident.NewHouseID(), HouseName: "Mill Lane", Keeper: anna.ID, KeeperKey: anna.KeeperKey,
+	}, mill)}})
+	s.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &bela, Change: roster.NewAdmit(roster.AdmitBody{
+		Circle: s.LatestRoster().Circle(), Inviter: mill.BoxID(), Box: oak.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street", Keeper: bela.ID, KeeperKey: bela.KeeperKey,
+	}, mill, oak)}})
+	robin.Space = 77
+	s.mustApply(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: robin, Space: &circlestate.SpaceSpec{
+		Space:    circlestate.Space{ID: robin.Space, Name: robin.Name, Owner: robin.ID},
+		Replicas: []placement.Replica{{ID: 1, Box: mill.BoxID(), Role: placement.Voter}, {ID: 2, Box: oak.BoxID(), Role: placement.Voter}},
+	}}})
+	s.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+	return s, &Manager{self: mill.BoxID(), cfg: Config{Key: mill, Node: s, Circle: s, Status: s, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}}
+}
+
+// newSplitCircle is newTwoHouseCircle after the second has gone.
+func newSplitCircle(t *testing.T) (*fakeSide, *Manager) {
+	s, p := newTwoHouseCircle(t)
+	s.proposer = testKey(2).BoxID()
+	s.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+	s.proposer = p.self
+	body := roster.SplitBody{Circle: s.LatestRoster().Circle(), Boxes: []roster.BoxRevision{{Box: testKey(2).BoxID(), Rev: 2}}, Voluntary: true}
+	s.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewSplit(body, testKey(102))}})
+	return s, p
+}
+
+// signedLeaveChoice is the word of a key that person 3 leaves the side of a box.
+func signedLeaveChoice(key ident.Key, box ident.BoxID) sideChoice {
+	who, at := testAccount(3).ID, time.Now().UnixMilli()
+	return sideChoice{who, circlestate.StayOnThisSide, at, key.Sign(leaveSignaturePurpose, leaveMessage(who, at, box))}
+}
+
+func TestPreview_NamesOutdatedBoxAtLevelOne(t *testing.T) {
+	_, p := newTwoHouseCircle(t)
+	o, err := p.Preview(t.Context(), []string{string(testKey(2).BoxID())}, testAccount(1).ID)
+	if blocked := o.CheckCanSign(i18n.English()); err != nil || blocked == nil || !strings.Contains(blocked.Error(), "Oak Street") || strings.Contains(blocked.Error(), "Mill Lane") {
+		t.Errorf("got %v, %v", blocked, err)
+	}
+}
+
+// Rule: the other side cannot have anybody's files removed here.
+func TestReceiveChoice_LeavingRequiresUserSignature(t *testing.T) {
+	s, p := newSplitCircle(t)
+	oak := testKey(2).BoxID()
+	later := signedLeaveChoice(testKey(103), p.self)
+	later.ChosenAt++
+	for name, c := range map[string]sideChoice{
+		"by the other keeper": signedLeaveChoice(testKey(102), p.self), "about the other side": signedLeaveChoice(testKey(103), oak), "of another time": later,
+	} {
+		if err := p.receiveChoice(t.Context(), oak, c); !errors.Is(err, errUnauthorizedChoice) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if err := p.receiveChoice(t.Context(), testKey(9).BoxID(), signedLeaveChoice(testKey(103), p.self)); err == nil || len(s.view().SideChoices()) > 0 {
+		t.Errorf("from a stranger: %v, %+v", err, s.view().SideChoices())
+	}
+}
+
+func TestLeaveTimers_RemoveAccountAfterThirtyDaysOfUptime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, p := newSplitCircle(t)
+		robin := testAccount(3).ID
+		if err := p.receiveChoice(t.Context(), testKey(2).BoxID(), signedLeaveChoice(testKey(103), p.self)); err != nil {
+			t.Fatal(err)
+		}
+		p.cfg.Now = func() time.Time { return time.Now().AddDate(10, 0, 0) } // a wrong clock shortens nothing
+		begun, seen := time.Now(), leaveTimers{}
+		for !s.view().IsSpacePurged(77) && time.Since(begun) < 50*24*time.Hour {
+			if err := p.advanceLeaveTimers(t.Context(), &seen); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Minute)
+		}
+		a, _ := s.view().Account(robin)
+		if days := time.Since(begun).Hours() / 24; !a.Removed || days < 30 || days > 31.1 {
+			t.Errorf("after %.1f days: account removed %v", days, a.Removed)
+		}
+	})
+}
+
+// Whatever the other side sends, nobody leaves this one by it.
+func FuzzNoCallRemovesAnybody(f *testing.F) {
+	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{testAccount(3).ID, circlestate.StayOnThisSide, 1, []byte("hen")}}))
+	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{testAccount(3).ID, circlestate.StayOnOtherSide, -1, nil}}))
+	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{Account: "nobody", Stay: 9}}))
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		var c splitRequest
+		if wire.Unmarshal(raw, &c) != nil || c.Choice == nil {
+			return
+		}
+		s, p := newSplitCircle(t)
+		_ = p.receiveChoice(t.Context(), testKey(2).BoxID(), *c.Choice) // most are refused
+		for _, chose := range s.view().SideChoices() {
+			if chose.Stay == circlestate.StayOnOtherSide {
+				t.Errorf("%+v", chose)
+			}
+		}
+	})
+}

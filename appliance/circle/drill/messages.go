@@ -1,0 +1,110 @@
+package drill
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/i18n"
+)
+
+const nothingChangedText = " Nothing was changed. "
+
+// Explain returns the words for an error of this package, false when it is none of them.
+func Explain(err error) (circle.Explanation, bool) {
+	if r, ok := errors.AsType[*RefusedError](err); ok {
+		return circle.Explanation{Code: "drill-refused", MessageKey: "drill-refused." + r.Reason.messageKey(), Args: []any{"box", r.Box}, English: r.Box + " does not play dead: " + r.Reason.description() + nothingChangedText + r.Reason.advice()}, true
+	}
+	for _, row := range []struct {
+		err             error
+		code            string
+		problem, advice string
+	}{
+		{ErrOneHouse, "one-house", "The circle has one house only, so nobody could carry on.", "Invite a friend's box first."},
+		{ErrOwnHouse, "own-house", "A house does not order its own boxes to play dead.", "Run the drill at a box of another house."},
+		{ErrNoHouse, "no-house", "The circle has no house of that name.", "Look at the names with redhen houses."},
+		{ErrAlreadyRunning, "drill-runs", "A drill is under way at this box.", "Wait until it ends, two minutes at most."},
+		{ErrCircleDegraded, "not-whole", "A fire drill needs a circle that is whole, and just now not every box is there with everything.", "Look at redhen status, and try again when it says yes."},
+	} {
+		if errors.Is(err, row.err) {
+			return circle.Explanation{Code: row.code, English: row.problem + nothingChangedText + row.advice}, true
+		}
+	}
+	return circle.Explanation{}, false
+}
+
+// messageKey names it in the keys of texts.
+func (r refusalReason) messageKey() string {
+	switch r {
+	case refusedByKeeper:
+		return "keeper"
+	case refusedTooSoon:
+		return "again"
+	case refusedNoResponse:
+		return "silent"
+	}
+	return "order"
+}
+
+func (r refusalReason) description() string {
+	switch r {
+	case refusedByKeeper:
+		return "its keeper takes no part in fire drills."
+	case refusedTooSoon:
+		return "it did so a moment ago."
+	case refusedNoResponse:
+		return "it did not answer."
+	}
+	return "it does not know this order as one of a keeper of the circle, or the clocks differ."
+}
+
+func (r refusalReason) advice() string {
+	switch r {
+	case refusedByKeeper:
+		return "Ask its keeper, or choose another house."
+	case refusedTooSoon:
+		return "Try again in ten minutes."
+	}
+	return "Look at redhen status, then try again."
+}
+
+// Summary says what came of a drill.
+func (r Report) Summary(w *i18n.Translator) string {
+	switch {
+	case !r.WentOffline:
+		return w.Translate("drill.report.not", "house", r.House)
+	case r.Passed():
+		return w.Translate("drill.report.good", "house", r.House, "boxes", r.probedBoxNames(w))
+	}
+	var failures []string
+	for _, p := range r.ProbeResults {
+		if !p.Passed() {
+			failures = append(failures, w.Translate("drill.failed", "box", p.Box, "what", p.describeFailure(w)))
+		}
+	}
+	if !r.Recovered {
+		failures = append(failures, w.Translate("drill.not-back", "house", r.House))
+	}
+	return w.Translate("drill.report.bad", "house", r.House, "bad", strings.Join(failures, "; "))
+}
+
+// describeFailure names the first thing that a box did not show.
+func (p ProbeResult) describeFailure(w *i18n.Translator) string {
+	switch {
+	case !p.LoginOK:
+		return w.Translate("drill.failed.login")
+	case !p.ReadOK:
+		return w.Translate("drill.failed.read")
+	}
+	return w.Translate("drill.failed.write")
+}
+
+func (r Report) probedBoxNames(w *i18n.Translator) string {
+	var names []string
+	for _, p := range r.ProbeResults {
+		names = append(names, p.Box)
+	}
+	slices.Sort(names)
+	return w.JoinList(names)
+}

@@ -1,0 +1,90 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// probe shows that somebody who logged in elsewhere is known here, reads what was
+// written before, and writes.
+func (d *Runner) probe(ctx context.Context, q drillRequest) (p ProbeResult) {
+	start := time.Now()
+	p.Box, p.House = d.boxAndHouseNames()
+	var errs []error
+	step := func(done *bool, what string, do func() error) {
+		if len(errs) > 0 {
+			return
+		}
+		if err := do(); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", what, err))
+			return
+		}
+		*done = true
+	}
+	var fs *space.FS
+	step(&p.LoginOK, "login", func() error {
+		s, err := d.cfg.Accounts.VerifySession(q.Token)
+		if err == nil {
+			fs, err = d.cfg.OpenSpace(ctx, s.Account, s.LoginName)
+		}
+		return err
+	})
+	step(&p.ReadOK, "read", func() error { return verifyRead(ctx, fs, q.Path, q.Text) })
+	step(&p.WriteOK, "write", func() (err error) {
+		p.Copies, err = verifyWrite(ctx, fs, fmt.Sprintf("%s %s.txt", strings.TrimSuffix(q.Path, ".txt"), d.cfg.Box.Short()))
+		return err
+	})
+	p.DurationMillis = time.Since(start).Milliseconds()
+	if err := errors.Join(errs...); err != nil {
+		p.Failure = truncateMessage(err.Error())
+	}
+	return p
+}
+
+// truncateMessage bounds what goes into a report.
+func truncateMessage(s string) string { return strings.ToValidUTF8(s[:min(len(s), 500)], "") }
+
+func (d *Runner) boxAndHouseNames() (box, house string) {
+	_ = d.readState(func(_ circlestate.View, r *roster.State) error { // without a circle there are none
+		me, _ := r.Box(d.cfg.Box)
+		h, _ := r.House(me.House)
+		box, house = me.Name, h.Name
+		return nil
+	})
+	return box, house
+}
+
+func verifyRead(ctx context.Context, fs *space.FS, path, want string) error {
+	f, err := fs.Open(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(f)
+	if err == nil && string(b) != want {
+		err = errors.New("other bytes")
+	}
+	return err
+}
+
+// verifyWrite writes a file, reads it again, and takes it away.
+func verifyWrite(ctx context.Context, fs *space.FS, path string) (copies int, err error) {
+	const text = "People carried on here while another house played dead.\n"
+	a, err := fs.Put(ctx, path, strings.NewReader(text), space.PutOptions{Size: int64(len(text))})
+	if err != nil {
+		return 0, err
+	}
+	if err := verifyRead(ctx, fs, path, text); err != nil {
+		return a.Copies, err
+	}
+	_, err = fs.Remove(ctx, path, space.WriteOptions{})
+	return a.Copies, err
+}

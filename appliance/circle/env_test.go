@@ -1,0 +1,211 @@
+package circle
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/roster"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/storage/kv"
+)
+
+// fakeNode is a directory of one box in memory.
+type fakeNode struct {
+	box ident.BoxID
+
+	mu           sync.Mutex // guards what follows
+	machine      circlestate.StateMachine
+	state        *kv.Layer // nil before a circle is founded
+	index        uint64
+	failCommands bool        // nothing is decided
+	partitioned  atomic.Bool // and this box knows it
+	takeoverErr  error       // of takeovers
+}
+
+var _ Node = (*fakeNode)(nil)
+
+func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.state == nil {
+		return raftnode.ErrNoCircle
+	}
+	return fn(n.machine.View(n.state))
+}
+
+func (n *fakeNode) Partitioned() bool { return n.partitioned.Load() }
+
+func (n *fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.state == nil {
+		return circlestate.Outcome{}, raftnode.ErrNoCircle
+	}
+	if n.failCommands {
+		return circlestate.Outcome{}, raftnode.ErrPartitioned
+	}
+	n.index++
+	c.ID, c.Proposer, c.Time = [16]byte{byte(n.index >> 8), byte(n.index)}, n.box, int64(n.index)
+	raw, err := circlestate.EncodeCommand(c)
+	if err != nil {
+		return circlestate.Outcome{}, err
+	}
+	if c, err = circlestate.DecodeCommand(raw); err != nil {
+		return circlestate.Outcome{}, err
+	}
+	return n.machine.Apply(n.state, n.index, c)
+}
+
+func (n *fakeNode) TakeOver(ctx context.Context, _ []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
+	if n.takeoverErr != nil {
+		return n.takeoverErr
+	}
+	var change roster.Change
+	err := n.ViewCircleState(func(v circlestate.View) (err error) {
+		change, err = sign(v)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	out, err := n.ProposeCommand(ctx, circlestate.Command{Takeover: &circlestate.Takeover{Change: change, Replica: 1000}})
+	if err == nil && out.Code != circlestate.Done {
+		err = errors.New(string(out.Code))
+	}
+	return err
+}
+
+func (w *testEnv) placement(shard ident.ShardID) (p circlestate.Placement, ok bool) {
+	w.t.Helper()
+	err := w.node.ViewCircleState(func(v circlestate.View) error {
+		p, ok = v.Placement(shard)
+		return nil
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return p, ok
+}
+
+func (n *fakeNode) Bootstrap(ctx context.Context, f circlestate.CreateCircle) error {
+	n.mu.Lock()
+	n.state = kv.NewLayer(kv.EmptyReader{})
+	n.mu.Unlock()
+	out, err := n.ProposeCommand(ctx, circlestate.Command{CreateCircle: &f})
+	if err == nil && out.Code != circlestate.Done {
+		err = errors.New(string(out.Code))
+	}
+	return err
+}
+
+func (n *fakeNode) Join(context.Context, ident.ReplicaID, []ident.BoxID) error {
+	return errors.New("not in this test")
+}
+
+func (n *fakeNode) InitialReplicas(ident.ShardID, ident.AccountID, int) ([]Replica, error) {
+	return []Replica{{ID: 1, Box: n.box, Role: placement.Voter}}, nil
+}
+
+func (n *fakeNode) CircleChanged() <-chan struct{} { return make(chan struct{}) }
+
+// testEnv is a box with its circle, and a clock.
+type testEnv struct {
+	t *testing.T
+	*Circle
+	node *fakeNode
+	key  ident.Key
+	now  time.Time
+}
+
+// cheapHashCost is what a hash costs in tests.
+func cheapHashCost() account.HashCost { return account.HashCost{Passes: 1, MemoryKiB: 64} }
+
+func newTestEnv(t *testing.T) *testEnv {
+	t.Helper()
+	key, err := ident.NewKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
+	host, err := p2p.New(p2p.Config{Key: key, Dir: dir, ListenIP: netip.MustParseAddr("127.0.0.1")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { host.Close() })
+	w := &testEnv{t: t, node: &fakeNode{box: key.BoxID()}, key: key, now: time.Date(2026, 11, 12, 14, 2, 0, 0, time.UTC)}
+	clock := func() time.Time { return w.now }
+	hasher := account.NewHasher(cheapHashCost())
+	accounts, err := account.New(account.Config{Key: key, CircleState: w.node, Hasher: hasher, Now: clock})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Circle, err = New(Config{Key: key, Dir: dir, Node: w.node, Host: host, Accounts: accounts, Hasher: hasher, Logger: log, Now: clock})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+func passwordFor(login string) string { return login + " likes old hens" }
+
+func testUser(login string) UserDetails {
+	return UserDetails{Login: login, Password: passwordFor(login)}
+}
+
+// newEnvWithCircle is a world with a circle that anna founded.
+func newEnvWithCircle(t *testing.T) *testEnv {
+	t.Helper()
+	w := newTestEnv(t)
+	if err := w.Create(t.Context(), "Hens", BoxLocation{House: "Mill Lane", Box: "hen"}, testUser("anna")); err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+// admitBox has a friend's box join, and returns its name in the roster.
+func (w *testEnv) admitBox(house, box, keeper string) ident.BoxID {
+	w.t.Helper()
+	key, err := ident.NewKey(nil)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	acc, err := w.cfg.Hasher.NewKeeperAccount(w.t.Context(), keeper, "", passwordFor(keeper))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	acc.Space = ident.NewShardID()
+	change := roster.AddSignature(roster.NewAdmit(roster.AdmitBody{
+		Circle: w.Roster().Circle(), Inviter: w.key.BoxID(), Box: key.BoxID(), BoxName: box,
+		House: ident.NewHouseID(), HouseName: house, Keeper: acc.ID, KeeperKey: acc.KeeperKey, Time: w.now.UnixMilli(),
+	}, key), w.key)
+	space, err := w.newSpace(acc)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	if _, err := w.propose(w.t.Context(), circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, Account: &acc, Space: space}}); err != nil {
+		w.t.Fatal(err)
+	}
+	return key.BoxID()
+}
+
+// wantErrorCode checks that an error has the words of a code.
+func (w *testEnv) wantErrorCode(what string, err error, code string) {
+	w.t.Helper()
+	if explanation, ok := Explain(err); !ok || explanation.Code != code {
+		w.t.Errorf("%s: %v (%+v), want code %s", what, err, explanation, code)
+	}
+}
+
+// Barrier implements circle.Node: the state in memory is always current.
+func (*fakeNode) Barrier(context.Context) error { return nil }

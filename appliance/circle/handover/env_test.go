@@ -1,0 +1,265 @@
+//go:build !race || long
+
+package handover_test
+
+import (
+	"encoding/base64"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/net/html"
+
+	"redhen/appliance"
+	"redhen/appliance/account"
+	"redhen/appliance/appliancetest"
+	"redhen/provision/p2p/p2ptest"
+)
+
+// testInheritanceDelay stands for 30 days of running time. The 30 days of the date pass while all boxes are off.
+const testInheritanceDelay = time.Minute
+
+// testEnv is a circle of whole boxes with pages: ada keeps oak, bert mill, carl hill. Zoe has none.
+type testEnv struct {
+	*appliancetest.Env
+	t               *testing.T
+	oak, mill, hill *appliancetest.Box
+	screen          *fakeScreen // of the box that starts next
+}
+
+func runInCircle(t *testing.T, houses int, scenario func(t *testing.T, w *testEnv)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &testEnv{t: t}
+		w.Env = appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}, EnableWebUI: true, ModifyConfig: w.configureBox})
+		w.oak = w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		w.oak.CreateCircle("Henhouse", "ada")
+		if houses > 1 {
+			w.mill = w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+			w.mill.Join(w.oak, "bert")
+		}
+		if houses > 2 {
+			w.hill = w.StartBox("hill", "Hill Top", w.Net.AddMachine())
+			w.hill.Join(w.oak, "carl")
+		}
+		w.oak.AddAccount("zoe")
+		w.WaitForReplication(houses, 5*time.Minute)
+		w.WaitUntil("level 2", time.Minute, func() bool { return w.oak.Node().Level() >= 2 })
+		scenario(t, w)
+	})
+}
+
+func (w *testEnv) configureBox(_ *appliancetest.Box, cfg *appliance.Config) {
+	if w.screen != nil {
+		cfg.Panel.Screen = w.screen
+	}
+	cfg.InheritanceDelay, cfg.PasswordHashCost = testInheritanceDelay, account.HashCost{Passes: 1, MemoryKiB: 64}
+}
+
+// powerOffFor has all boxes off while the date moves on: to them it jumps.
+func (w *testEnv) powerOffFor(d time.Duration) {
+	for _, b := range w.Boxes() {
+		b.Stop()
+	}
+	time.Sleep(d)
+	for _, b := range w.Boxes() {
+		b.Start()
+	}
+}
+
+// keeperOf is the login name of the keeper of a box, as another box knows it.
+func (w *testEnv) keeperOf(box string, at *appliancetest.Box) string {
+	s, _ := at.HandoverManager().State() // nobody, while the box starts
+	for _, k := range s.Keepers {
+		for _, b := range k.Boxes {
+			if b.Name == box {
+				return k.Login
+			}
+		}
+	}
+	return ""
+}
+
+// browserUser is somebody with a browser that runs no scripts, at one house after another.
+type browserUser struct {
+	env             *testEnv
+	login, password string
+	browser         *appliancetest.Browser
+	page            *html.Node
+}
+
+func (w *testEnv) anonymousUser(at *appliancetest.Box) *browserUser {
+	return &browserUser{env: w, browser: at.NewBrowser()}
+}
+
+// logIn has somebody log in with their first password.
+func (w *testEnv) logIn(login string, at *appliancetest.Box) *browserUser {
+	w.t.Helper()
+	return w.logInWith(login, appliancetest.PasswordFor(login), at)
+}
+
+func (w *testEnv) logInWith(login, password string, at *appliancetest.Box) *browserUser {
+	w.t.Helper()
+	p := w.anonymousUser(at)
+	p.login, p.password = login, password
+	return p.open("/login").submit("Log in", "login", login, "password", password).wantNoText("Forgot your password?")
+}
+
+func (p *browserUser) moveTo(house *appliancetest.Box) *browserUser {
+	p.browser.TargetBox = house
+	return p
+}
+
+// send gives the other houses a moment to hear what was decided, and returns the status of the answer.
+func (p *browserUser) send(method, path string, form url.Values, header ...string) int {
+	p.env.t.Helper()
+	time.Sleep(100 * time.Millisecond)
+	header = append([]string{"Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded"}, header...)
+	got := p.browser.Do(method, path, strings.NewReader(form.Encode()), header...)
+	var err error
+	if p.page, err = html.Parse(strings.NewReader(got.Body)); err != nil || got.Status == http.StatusInternalServerError {
+		p.env.t.Fatalf("%s: %d, %v", path, got.Status, err)
+	}
+	return got.Status
+}
+
+// sendWithBasicAuth is send with name and password, as programs do it.
+func (p *browserUser) sendWithBasicAuth(method, path string) int {
+	p.env.t.Helper()
+	return p.send(method, path, nil, "Depth", "0", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(p.login+":"+p.password)))
+}
+
+func (p *browserUser) open(path string) *browserUser {
+	p.env.t.Helper()
+	p.send("GET", path, nil)
+	return p
+}
+
+// post sends a form that no page need have offered.
+func (p *browserUser) post(path string, pairs ...string) *browserUser {
+	p.env.t.Helper()
+	p.send("POST", path, fillForm(url.Values{}, pairs))
+	return p
+}
+
+func fillForm(form url.Values, pairs []string) url.Values {
+	for i := 0; i+1 < len(pairs); i += 2 {
+		form.Set(pairs[i], pairs[i+1])
+	}
+	return form
+}
+
+func textOf(n *html.Node) string {
+	var parts []string
+	for d := range n.Descendants() {
+		if d.Type == html.TextNode {
+			parts = append(parts, strings.Fields(d.Data)...)
+		}
+	}
+	return strings.ReplaceAll(strings.Join(parts, " "), "The person ", "")
+}
+
+func attr(n *html.Node, name string) string {
+	for _, a := range n.Attr {
+		if a.Key == name {
+			return a.Val
+		}
+	}
+	return ""
+}
+
+// findElement returns the first element of a kind that begins with a text.
+func (p *browserUser) findElement(tag, text string) *html.Node {
+	p.env.t.Helper()
+	for n := range p.page.Descendants() {
+		if n.Type == html.ElementNode && n.Data == tag && strings.HasPrefix(textOf(n), text) {
+			return n
+		}
+	}
+	p.env.t.Fatalf("%s finds no %s %q in: %s", p.login, tag, text, textOf(p.page))
+	return nil
+}
+
+func (p *browserUser) clickLink(link string) *browserUser {
+	p.env.t.Helper()
+	return p.open(attr(p.findElement("a", link), "href"))
+}
+
+// submit sends the form of a button, with its hidden fields and what was typed.
+func (p *browserUser) submit(button string, typed ...string) *browserUser {
+	p.env.t.Helper()
+	form, values := p.findElement("button", button), url.Values{}
+	for form.Data != "form" {
+		form = form.Parent
+	}
+	for n := range form.Descendants() {
+		if n.Data == "input" && attr(n, "type") == "hidden" {
+			values.Set(attr(n, "name"), attr(n, "value"))
+		}
+	}
+	p.send("POST", attr(form, "action"), fillForm(values, typed))
+	return p
+}
+
+// submitWithPassword is press with the person's password.
+func (p *browserUser) submitWithPassword(button string, typed ...string) *browserUser {
+	p.env.t.Helper()
+	return p.submit(button, append(typed, "password", p.password)...)
+}
+
+func (p *browserUser) wantText(texts ...string) *browserUser {
+	p.env.t.Helper()
+	for _, want := range texts {
+		if got := textOf(p.page); !strings.Contains(got, want) {
+			p.env.t.Fatalf("%s does not read %q in: %s", p.login, want, got)
+		}
+	}
+	return p
+}
+
+func (p *browserUser) wantNoText(texts ...string) *browserUser {
+	p.env.t.Helper()
+	for _, text := range texts {
+		if got := textOf(p.page); strings.Contains(got, text) {
+			p.env.t.Fatalf("%s reads %q in: %s", p.login, text, got)
+		}
+	}
+	return p
+}
+
+// createResetLink makes the link to a new password for somebody.
+func (p *browserUser) createResetLink(login string) string {
+	p.env.t.Helper()
+	p.open("/circle/help?who=" + login).submitWithPassword("Make the link")
+	return regexp.MustCompile(`/reset/[\w-]+`).FindString(textOf(p.findElement("textarea", "")))
+}
+
+// helpResetPassword has somebody choose a new password by the person's link, and returns them logged in there.
+func (p *browserUser) helpResetPassword(login string) *browserUser {
+	p.env.t.Helper()
+	helped := p.env.anonymousUser(p.browser.TargetBox)
+	helped.login, helped.password = login, "a fresh brown egg"
+	return helped.open(p.createResetLink(login)).submitWithPassword("Change it").wantText("Your new password holds.")
+}
+
+// resetPasswordAt sets a password as the card of a box and its command line do, and logs in there.
+func (w *testEnv) resetPasswordAt(at *appliancetest.Box, login string) *browserUser {
+	w.t.Helper()
+	if err := at.Circle().ResetPassword(w.t.Context(), login, "set with the box in hand"); err != nil {
+		w.t.Fatal(err)
+	}
+	return w.logInWith(login, "set with the box in hand", at)
+}
+
+// pendingTransferID is the ID of the one matter that waits.
+func (w *testEnv) pendingTransferID(at *appliancetest.Box) string {
+	w.t.Helper()
+	s, err := at.HandoverManager().State()
+	if err != nil || len(s.Transfers) != 1 {
+		w.t.Fatalf("got %+v, %v; want one matter", s.Transfers, err)
+	}
+	return s.Transfers[0].ID
+}

@@ -1,0 +1,95 @@
+//go:build !race || long
+
+package handover_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+)
+
+const month = 30 * 24 * time.Hour
+
+// claimInheritance has somebody ask for the box of ada, who stands first on the page.
+func (p *browserUser) claimInheritance() *browserUser {
+	p.env.t.Helper()
+	return p.open("/keepers").clickLink("After a death").wantText("Has ada died?").submitWithPassword("I am the heir").wantText("You have signed.")
+}
+
+func (p *browserUser) confirmInheritance() *browserUser {
+	p.env.t.Helper()
+	return p.open("/").clickLink("Answer").submitWithPassword("Yes, that is so")
+}
+
+func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
+	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
+		ada := w.logIn("ada", w.oak) // her browser stays open
+		zoe, bert, carl := w.logIn("zoe", w.oak), w.logIn("bert", w.mill), w.logIn("carl", w.hill)
+		zoe.claimInheritance().wantText("It waits for bert and carl.")
+		zoe.post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", zoe.password).wantText("You are not asked")
+		bert.confirmInheritance()
+		bert.post("/keepers/matter", "which", w.pendingTransferID(w.mill), "password", bert.password).wantText("have signed already")
+		carl.confirmInheritance()
+		for _, p := range []*browserUser{zoe, bert, carl} {
+			p.open("/").wantText("to inherit oak at Oak Street from ada", "by itself on 31 January 2000")
+		}
+
+		// What goes on by itself is no sign of life.
+		if got := ada.sendWithBasicAuth("PROPFIND", "/dav/ada/"); got != http.StatusMultiStatus {
+			t.Errorf("her laptop gets %d", got)
+		}
+		ada.send("GET", "/", nil, "Accept", "*/*")
+		w.pendingTransferID(w.oak)
+
+		// Clocks that leap ahead shorten nothing, and a restart loses little.
+		w.powerOffFor(month + time.Hour)
+		time.Sleep(testInheritanceDelay * 3 / 4)
+		w.powerOffFor(time.Second)
+		if got := w.keeperOf("oak", w.mill); got == "zoe" {
+			t.Fatal("inherited by the date alone")
+		}
+		w.WaitUntil("it comes to pass", testInheritanceDelay*3/4, func() bool { return w.keeperOf("oak", w.oak) == "zoe" })
+		w.logIn("zoe", w.oak).wantText("You have inherited oak at Oak Street from ada.").open("/box").wantText("Hand it on")
+	})
+}
+
+func TestInheritance_CancelledBySignOfLife(t *testing.T) {
+	runInCircle(t, 2, func(t *testing.T, w *testEnv) {
+		open := w.logIn("ada", w.mill)
+		zoe, bert := w.logIn("zoe", w.oak), w.logIn("bert", w.mill)
+		for what, showSignOfLife := range map[string]func(){
+			"a log-in":  func() { w.logIn("ada", w.mill).wantText("zoe had asked to inherit", "the box stays yours") },
+			"a page":    func() { open.open("/me") },
+			"a command": func() { w.oak.Circle().KeeperKey(t.Context(), "ada", open.password) },
+		} {
+			zoe.claimInheritance()
+			bert.confirmInheritance()
+			showSignOfLife()
+			t.Log(what)
+			zoe.open("/").wantText("ada has logged in, so zoe does not inherit it.").wantNoText("You are to inherit")
+		}
+
+		zoe.claimInheritance()
+		bert.confirmInheritance()
+		time.Sleep(testInheritanceDelay * 3 / 2)
+		w.pendingTransferID(w.mill) // the running time alone is not enough
+		bert.open("/").clickLink("Have a look").submit("Take it back")
+		zoe.open("/").wantText("bert has said no")
+	})
+}
+
+func TestInheritance_SignOfLifeSurvivesPartitionAndCrash(t *testing.T) {
+	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
+		zoe, bert, carl := w.logIn("zoe", w.mill), w.logIn("bert", w.mill), w.logIn("carl", w.hill)
+		w.oak.Machine.SetUnplugged(true)
+		time.Sleep(20 * time.Second)
+		zoe.claimInheritance()
+		bert.confirmInheritance()
+		carl.confirmInheritance()
+		w.logIn("ada", w.oak) // which knows of nothing
+		w.oak.Crash()
+		w.oak.Start()
+		w.WaitUntil("it ends", 2*time.Minute, func() bool { s, err := w.mill.HandoverManager().State(); return err == nil && len(s.Transfers) == 0 })
+		zoe.open("/").wantText("ada has logged in")
+	})
+}

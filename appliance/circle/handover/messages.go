@@ -1,0 +1,105 @@
+package handover
+
+import (
+	"time"
+
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+)
+
+// FormatUserNames lists people in a sentence.
+func FormatUserNames(w *i18n.Translator, users []User) string {
+	var names []string
+	for _, p := range users {
+		names = append(names, p.Name)
+	}
+	return w.JoinList(names)
+}
+
+// FormatBoxes lists boxes with their houses in a sentence.
+func FormatBoxes(w *i18n.Translator, boxes []Box) string {
+	var places []string
+	for _, b := range boxes {
+		places = append(places, w.FormatPlace(b.Name, b.House))
+	}
+	return w.JoinList(places)
+}
+
+func formatOutdatedBoxes(w *i18n.Translator, boxes []Box) string {
+	var list []string
+	for _, b := range boxes {
+		list = append(list, w.Translate("torch.old.box", "place", w.FormatPlace(b.Name, b.House), "keeper", b.Keeper.Name))
+	}
+	return w.JoinList(list)
+}
+
+// DescribeOutdatedBoxes says whose boxes must be updated first; empty: nobody's.
+func (s State) DescribeOutdatedBoxes(w *i18n.Translator) string {
+	if len(s.OutdatedBoxes) == 0 {
+		return ""
+	}
+	return w.Translate("torch.no.old-box", "boxes", formatOutdatedBoxes(w, s.OutdatedBoxes))
+}
+
+// Heading says what a matter is about, to a person or to nobody in particular.
+func (m PendingTransfer) Heading(w *i18n.Translator, to ident.AccountID) string {
+	keys := map[TransferKind][3]string{ // to anybody, to the new keeper, to the old one
+		KindHandover:    {"torch.head.hand", "torch.head.hand.to", "torch.head.hand.from"},
+		KindRekey:       {"torch.head.regain", "torch.head.regain.to"},
+		KindInheritance: {"torch.head.inherit", "torch.head.inherit.to", "torch.head.inherit.from"},
+	}[m.Kind]
+	key := keys[0]
+	switch to {
+	case m.To.ID:
+		key = keys[1]
+	case m.From.ID:
+		key = keys[2]
+	}
+	return i18n.Capitalize(w.Translate(key, "from", m.From.Name, "to", m.To.Name, "place", FormatBoxes(w, m.Boxes)))
+}
+
+// DescribeProgress says what a matter waits for; dates are told in now's location.
+func (m PendingTransfer) DescribeProgress(w *i18n.Translator, to ident.AccountID, now time.Time) string {
+	switch {
+	case m.Kind == KindInheritance && to == m.From.ID:
+		return w.Translate("torch.waits.alive")
+	case m.SignaturesNeeded == 0 && now.After(m.Due.Add(24*time.Hour)):
+		return w.Translate("torch.waits.late", "from", m.From.Name)
+	case m.SignaturesNeeded == 0:
+		return w.Translate("torch.waits.day", "date", w.FormatLongDate(m.Due.In(now.Location())), "from", m.From.Name)
+	case m.NeedsSignatureFrom(to):
+		return w.Translate("torch.waits.you")
+	case len(m.PendingSigners) == 0:
+		return w.Translate("torch.waits.wordless")
+	case len(m.PendingSigners) > m.SignaturesNeeded:
+		return w.Translate("torch.waits.some", "n", m.SignaturesNeeded, "names", FormatUserNames(w, m.PendingSigners))
+	}
+	return w.Translate("torch.waits.all", "names", FormatUserNames(w, m.PendingSigners))
+}
+
+// DescribeKeyStatus tells others whether a keeper can sign.
+func (k Keeper) DescribeKeyStatus(w *i18n.Translator) string {
+	if k.KeyStatus.Step == StepKeyValid {
+		return w.Translate("torch.can")
+	}
+	return w.Translate("torch.cannot")
+}
+
+// Describe tells how an inheritance ended, to a person.
+func (o InheritanceOutcome) Describe(w *i18n.Translator, to ident.AccountID) (head, text string) {
+	args := []any{"from", o.From.Name, "to", o.To.Name, "by", o.By.Name, "place", w.FormatPlace(o.Box, o.House)}
+	keys := [2]string{"torch.ended", "torch.ended.by"}
+	switch {
+	case o.By.ID == "" && to == o.To.ID:
+		keys = [2]string{"torch.inherited.to", "torch.inherited.text"}
+	case o.By.ID == "":
+		keys = [2]string{"torch.inherited", "torch.inherited.text"}
+	case o.By == o.From && to == o.From.ID:
+		keys = [2]string{"torch.ended.from", "torch.ended.from.text"}
+	case o.By == o.From:
+		keys[1] = "torch.ended.alive"
+	case o.By == o.To:
+		keys[1] = "torch.ended.heir"
+	}
+	return i18n.Capitalize(w.Translate(keys[0], args...)), i18n.Capitalize(w.Translate(keys[1], args...))
+}

@@ -1,0 +1,112 @@
+package handover
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/provision/wire"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+const maxStateFileSize = 64 << 10 // bytes
+
+// storedState is what the file holds; there is none while both are empty.
+type storedState struct {
+	SignsOfLife []ident.AccountID  `cbor:"1,keyasint,omitempty"` // keepers of whom the circle has yet to hear
+	Timers      []inheritanceTimer `cbor:"2,keyasint,omitempty"`
+}
+
+// inheritanceTimer is for how long this box has run since all had signed an inheritance.
+type inheritanceTimer struct {
+	PetitionID [32]byte `cbor:"1,keyasint"`
+	Due        int64    `cbor:"2,keyasint"`
+	Elapsed    int64    `cbor:"3,keyasint,omitempty"` // nanoseconds
+}
+
+// stateStore are what this box must remember over a restart.
+type stateStore struct {
+	path string
+	log  *slog.Logger
+
+	mu          sync.Mutex // guards what follows, and the file
+	state       storedState
+	unsavedTime time.Duration // counted since the file was written
+}
+
+func openStateStore(path string, log *slog.Logger) *stateStore {
+	n := &stateStore{path: path, log: log}
+	b, err := atomicfile.ReadWithBackup(path, maxStateFileSize)
+	if err == nil {
+		err = wire.Unmarshal(b, &n.state)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("days of inheritances are counted anew", "err", err)
+		n.state = storedState{}
+	}
+	return n
+}
+
+// save needs mu. Where the disk takes nothing, the notes hold while the box runs.
+func (n *stateStore) save() {
+	n.unsavedTime = 0
+	var err error
+	if len(n.state.SignsOfLife)+len(n.state.Timers) == 0 {
+		err = atomicfile.RemoveWithBackup(n.path)
+	} else {
+		err = atomicfile.WriteWithBackup(n.path, wire.MustMarshal(n.state))
+	}
+	if err != nil {
+		n.log.Warn("notes about keepers", "err", err)
+	}
+}
+
+// addSignOfLife reports whether it is news.
+func (n *stateStore) addSignOfLife(id ident.AccountID) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if slices.Contains(n.state.SignsOfLife, id) {
+		return false
+	}
+	n.state.SignsOfLife = append(n.state.SignsOfLife, id)
+	n.save()
+	return true
+}
+
+func (n *stateStore) pendingSignsOfLife() []ident.AccountID {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.state.SignsOfLife)
+}
+
+func (n *stateStore) removeSignOfLife(id ident.AccountID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.state.SignsOfLife = slices.DeleteFunc(n.state.SignsOfLife, func(o ident.AccountID) bool { return o == id })
+	n.save()
+}
+
+// advanceTimers adds the time that passed to the petitions that were known before, forgets those that wait
+// no more, and returns for how long each has waited. The file is written once in a step.
+func (n *stateStore) advanceTimers(waiting []circlestate.Petition, elapsed, interval time.Duration) (waited []time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var next []inheritanceTimer
+	for _, p := range waiting {
+		w := inheritanceTimer{PetitionID: p.ID(), Due: p.DueAt}
+		if known, ok := findFirst(n.state.Timers, func(k inheritanceTimer) bool { return k.PetitionID == w.PetitionID && k.Due == w.Due }); ok {
+			w.Elapsed = known.Elapsed + int64(elapsed)
+		}
+		next, waited = append(next, w), append(waited, time.Duration(w.Elapsed))
+	}
+	changed := len(next) != len(n.state.Timers)
+	if n.state.Timers, n.unsavedTime = next, n.unsavedTime+elapsed; changed || len(next) > 0 && n.unsavedTime >= interval {
+		n.save()
+	}
+	return waited
+}

@@ -1,0 +1,185 @@
+package circle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/language"
+
+	"redhen/appliance/account"
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+	"redhen/provision/text/translit"
+	"redhen/provision/wire"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// The reasons of a JoinError.
+const (
+	ReasonHouseExists = "house-there" // a house of that name has a box already
+	ReasonNoSuchHouse = "no-house"    // the box is said to stand with another one, but there is no such house
+	ReasonLoginExists = "login-there" // an account of that login exists, and has another password
+	ReasonNoKeeperKey = "login-bare"  // an account of that login exists, but nothing to sign with
+)
+
+// JoinError says that a box cannot join as it was told to, before anybody was asked.
+type JoinError struct {
+	Reason string
+	Name   string          // of the house, or the login
+	Guide  pair.CircleInfo // how it is in the circle
+}
+
+// Error names the reason.
+func (e *JoinError) Error() string { return fmt.Sprintf("join: %s: %q", e.Reason, e.Name) }
+
+// explanation is what a person reads.
+func (e *JoinError) explanation() Explanation {
+	explain := func(problem, advice string) Explanation {
+		return Explanation{Code: e.Reason, English: problem + nothingChangedText + advice, MessageKey: "join." + e.Reason, Args: []any{"name", e.Name, "houses", englishList(e.houseNames())}}
+	}
+	switch e.Reason {
+	case ReasonHouseExists:
+		return explain(fmt.Sprintf("The circle has a house called %s already.", e.Name),
+			"If this box stands there too, say that it is the same house; else give its house another name.")
+	case ReasonNoSuchHouse:
+		return explain(fmt.Sprintf("The circle has no house called %s with a box in it.", e.Name),
+			"Its houses are "+englishList(e.houseNames())+". Name one of them, or say that this is a new house.")
+	case ReasonNoKeeperKey:
+		return explain(fmt.Sprintf("Somebody in the circle logs in as %s, but that account cannot keep a box yet.", e.Name),
+			"If that is you, change your password once at any box of the circle and try again; else choose another login name.")
+	}
+	return explain(fmt.Sprintf("Somebody in the circle logs in as %s already, with another password.", e.Name),
+		"If that is you, type the password of that account; else choose another login name.")
+}
+
+func (e *JoinError) houseNames() (names []string) {
+	for _, h := range e.Guide.Houses {
+		names = append(names, h.Name)
+	}
+	return names
+}
+
+// englishList is "Mill Lane, Oak Street and Elm Road".
+func englishList(names []string) string {
+	if n := len(names) - 1; n > 0 {
+		return strings.Join(names[:n], ", ") + " and " + names[n]
+	}
+	return strings.Join(names, "")
+}
+
+// describeCircle is what a joiner that has proved its ticket is told; for pair.
+func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
+	err := c.readState(func(v circlestate.View) error {
+		r := v.Roster()
+		for _, h := range r.Houses() {
+			if len(h.Boxes) > 0 {
+				g.Houses = append(g.Houses, pair.House{ID: h.ID, Name: h.Name})
+			}
+		}
+		for _, b := range r.Members() {
+			if a, ok := v.Account(b.Keeper); ok && !slices.Contains(g.KeeperLogins, a.Name) {
+				g.KeeperLogins = append(g.KeeperLogins, a.Name)
+			}
+		}
+		slices.Sort(g.KeeperLogins)
+		if a, ok := findJoinerAccount(v, login); ok {
+			a = v.WithEffectiveKey(a)
+			g.Account = &pair.ExistingAccount{ID: a.ID, KeeperKey: a.KeeperKey, SealedKey: a.SealedKey}
+		}
+		return nil
+	})
+	if err != nil {
+		c.log.Warn("guide a joiner", "err", err)
+	}
+	return g
+}
+
+// lookupName is the name for which a joiner asks the circle. One that was made up has capitals, as
+// names of people do; boxes of the first release take it for the login name all the same.
+func (p UserDetails) lookupName() string {
+	login := account.NormalizeLoginName(p.Login)
+	if p.LoginGenerated {
+		return cases.Title(language.Und).String(login)
+	}
+	return login
+}
+
+// findJoinerAccount finds the account that a joiner asks for. A login name means that account alone; the name
+// of a person means the one into which it leads, and from which a new account would take it away.
+func findJoinerAccount(v circlestate.View, name string) (circlestate.Account, bool) {
+	if name == account.NormalizeLoginName(name) {
+		return v.AccountByName(name)
+	}
+	return account.FindByName(v, name)
+}
+
+// applicationBuilder fits what a person typed to the circle that the ticket leads to.
+type applicationBuilder struct {
+	c          *Circle
+	location   BoxLocation
+	keeper     UserDetails
+	newAccount *circlestate.Account // made once, when the login is new there
+}
+
+// complete completes the application; for pair.Join. An account that the circle has is
+// used when its password was typed; no other is made under that login.
+func (a *applicationBuilder) complete(ctx context.Context, g pair.CircleInfo, app pair.Application) (pair.Application, ident.Key, error) {
+	if !g.AlreadyAdmitted { // else it is what stands there
+		if err := a.assignHouse(g, &app); err != nil {
+			return app, ident.Key{}, err
+		}
+	}
+	if g.Account == nil || a.newAccount != nil && a.newAccount.ID == g.Account.ID { // or let in a moment ago
+		return a.attachNewAccount(ctx, app)
+	}
+	login := account.NormalizeLoginName(app.KeeperName)
+	if len(g.Account.KeeperKey) == 0 || len(g.Account.SealedKey) == 0 {
+		return app, ident.Key{}, &JoinError{ReasonNoKeeperKey, login, g}
+	}
+	key, err := a.c.cfg.Hasher.DecryptKeeperKey(ctx, g.Account.SealedKey, a.keeper.Password)
+	if errors.Is(err, account.ErrWrongCredentials) {
+		return app, ident.Key{}, &JoinError{ReasonLoginExists, login, g}
+	}
+	if err != nil {
+		return app, ident.Key{}, err
+	}
+	app.Keeper, app.KeeperKey, app.Account = g.Account.ID, g.Account.KeeperKey, nil
+	return app, key, nil
+}
+
+// assignHouse puts the box into the house that is meant.
+func (a *applicationBuilder) assignHouse(g pair.CircleInfo, app *pair.Application) error {
+	i := slices.IndexFunc(g.Houses, func(h pair.House) bool { return strings.EqualFold(h.Name, a.location.House) })
+	if i < 0 && a.location.ExistingHouse {
+		i = slices.IndexFunc(g.Houses, func(h pair.House) bool { return translit.NamesMatch(a.location.House, h.Name) })
+	}
+	switch {
+	case a.location.ExistingHouse && i < 0:
+		return &JoinError{ReasonNoSuchHouse, a.location.House, g}
+	case a.location.ExistingHouse:
+		app.House, app.HouseName = g.Houses[i].ID, g.Houses[i].Name
+	case i >= 0:
+		return &JoinError{ReasonHouseExists, g.Houses[i].Name, g}
+	}
+	return nil
+}
+
+// attachNewAccount makes the keeper's account, to be added to the circle.
+func (a *applicationBuilder) attachNewAccount(ctx context.Context, app pair.Application) (pair.Application, ident.Key, error) {
+	app.KeeperName = account.NormalizeLoginName(app.KeeperName)
+	if a.newAccount == nil {
+		acc, err := a.c.cfg.Hasher.NewKeeperAccount(ctx, app.KeeperName, a.keeper.FullName, a.keeper.Password)
+		if err != nil {
+			return app, ident.Key{}, err
+		}
+		acc.Created, acc.Space = a.c.cfg.Now().UnixMilli(), ident.NewShardID()
+		a.newAccount = &acc
+	}
+	record, err := wire.Marshal(*a.newAccount)
+	app.Keeper, app.KeeperKey, app.Account = a.newAccount.ID, a.newAccount.KeeperKey, record
+	return app, ident.Key{}, err
+}

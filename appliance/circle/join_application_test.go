@@ -1,0 +1,130 @@
+package circle
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"redhen/appliance/account"
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+)
+
+func TestDescribeCircle_ListsHousesKeepersAndAccount(t *testing.T) {
+	w := newEnvWithCircle(t)
+	w.admitBox("Oak Street", "oak", "ben")
+	if _, err := w.AddAccount(t.Context(), "", testUser("mia")); err != nil {
+		t.Fatal(err)
+	}
+	g := w.describeCircle("nobody")
+	if len(g.Houses) != 2 || !slices.Equal(g.KeeperLogins, []string{"anna", "ben"}) || g.Account != nil {
+		t.Errorf("guide %+v", g)
+	}
+	for _, login := range []string{" Anna", "mia"} { // with a box and without
+		g := w.describeCircle(login)
+		if g.Account == nil {
+			t.Fatalf("%s is not known", login)
+		}
+		key, err := w.cfg.Hasher.DecryptKeeperKey(t.Context(), g.Account.SealedKey, passwordFor(account.NormalizeLoginName(login)))
+		if err != nil || !bytes.Equal(key.Public(), g.Account.KeeperKey) {
+			t.Errorf("%s: %v", login, err)
+		}
+	}
+	if g := newTestEnv(t).describeCircle("anna"); g.Account != nil || len(g.Houses) > 0 {
+		t.Errorf("a box in no circle says %+v", g)
+	}
+}
+
+// What was typed fits the circle, or a person is told why not.
+func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
+	w := newEnvWithCircle(t)
+	g := w.describeCircle("anna")
+	newBox := newTestEnv(t)
+	fit := func(place BoxLocation, login, password string, g pair.CircleInfo) (pair.Application, ident.Key, error) {
+		builder := applicationBuilder{c: newBox.Circle, location: place, keeper: UserDetails{Login: login, Password: password}}
+		return builder.complete(t.Context(), g, pair.Application{House: "fresh", HouseName: place.House, KeeperName: login})
+	}
+	oak, same := BoxLocation{House: "Oak Street"}, BoxLocation{House: "MILL LANE", ExistingHouse: true}
+	app, key, err := fit(oak, "anna", passwordFor("anna"), g)
+	if err != nil || len(app.Account) > 0 || app.Keeper != g.Account.ID || app.House != "fresh" || key.IsZero() {
+		t.Errorf("a known keeper in a new house: %+v, %v", app, err)
+	}
+	if app, _, err = fit(same, "anna", passwordFor("anna"), g); err != nil || app.House != g.Houses[0].ID || app.HouseName != "Mill Lane" {
+		t.Errorf("in the same house: %+v, %v", app, err)
+	}
+	if app, key, err = fit(oak, "ben", passwordFor("ben"), w.describeCircle("ben")); err != nil || len(app.Account) == 0 || !key.IsZero() {
+		t.Errorf("a new keeper: %+v, %v", app, err)
+	}
+	in := g
+	in.AlreadyAdmitted = true
+	if _, _, err = fit(BoxLocation{House: "Mill Lane"}, "anna", passwordFor("anna"), in); err != nil {
+		t.Errorf("let in already: %v", err)
+	}
+	keyless := g
+	keyless.Account = &pair.ExistingAccount{ID: g.Account.ID}
+	for code, try := range map[string]func() error{
+		ReasonHouseExists: func() error {
+			_, _, err := fit(BoxLocation{House: "mill lane"}, "ben", passwordFor("ben"), w.describeCircle("ben"))
+			return err
+		},
+		ReasonNoSuchHouse: func() error {
+			_, _, err := fit(BoxLocation{House: "Oak Street", ExistingHouse: true}, "anna", passwordFor("anna"), g)
+			return err
+		},
+		ReasonLoginExists: func() error { _, _, err := fit(oak, "anna", "some other password", g); return err },
+		ReasonNoKeeperKey: func() error { _, _, err := fit(oak, "anna", passwordFor("anna"), keyless); return err },
+		"weak-password":   func() error { _, _, err := fit(oak, "ben", "12345678", w.describeCircle("ben")); return err },
+	} {
+		newBox.wantErrorCode(code, try(), code)
+	}
+}
+
+// A broken connection begins anew with the same account, also when the circle let it
+// in meanwhile.
+func TestApplicationBuilder_CreatesAccountOnce(t *testing.T) {
+	w := newTestEnv(t)
+	builder := applicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: testUser("ben")}
+	base := pair.Application{KeeperName: "ben"}
+	first, _, err := builder.complete(t.Context(), pair.CircleInfo{}, base)
+	if err != nil {
+		t.Fatal(err)
+	}
+	again, key, err := builder.complete(t.Context(), pair.CircleInfo{Account: &pair.ExistingAccount{ID: first.Keeper}}, base)
+	if err != nil || !key.IsZero() || again.Keeper != first.Keeper || !bytes.Equal(again.Account, first.Account) {
+		t.Errorf("%+v, then %+v, %v", first, again, err)
+	}
+}
+
+// Whoever comes with a new box, and calls themselves as they do when they log in, has their account
+// and their files. Nobody else takes that name from them without choosing it.
+func TestJoin_MatchesAccountByPersonalName(t *testing.T) {
+	w := newEnvWithCircle(t)
+	old, err := w.AddAccount(t.Context(), "", UserDetails{Login: "jurgen.gross", FullName: "Jürgen Groß", Password: passwordFor("old")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	join := func(p UserDetails) (pair.Application, error) {
+		builder := applicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: p}
+		app, _, err := builder.complete(t.Context(), w.describeCircle(p.lookupName()), pair.Application{KeeperName: p.lookupName()})
+		return app, err
+	}
+	for _, name := range []string{"Jürgen", "Juergen Gross", "Groß, Jürgen"} {
+		p := UserDetails{Login: account.SuggestLoginName(name), FullName: name, Password: passwordFor("old"), LoginGenerated: true}
+		if app, err := join(p); err != nil || app.Keeper != old.ID || w.describeCircle(app.KeeperName).Account.ID != old.ID {
+			t.Errorf("%s joins: %+v, %v", name, app, err)
+		}
+		if acc, _, err := w.ensureKeeperAccount(t.Context(), p); err != nil || acc.ID != old.ID {
+			t.Errorf("%s gets a gift: %s, %v", name, acc.Name, err)
+		}
+	}
+	other := UserDetails{Login: "jurgen", Password: passwordFor("other"), LoginGenerated: true}
+	_, err = join(other)
+	w.wantErrorCode("another one joins", err, ReasonLoginExists)
+	_, _, err = w.ensureKeeperAccount(t.Context(), other)
+	w.wantErrorCode("another one gets a gift", err, ReasonLoginExists)
+	for _, p := range []UserDetails{{Login: "jurgen", Password: other.Password}, {Login: "jurgen.klein", Password: other.Password, LoginGenerated: true}} {
+		if app, err := join(p); err != nil || app.Keeper == old.ID || app.KeeperName != p.Login {
+			t.Errorf("%s is somebody new: %+v, %v", p.Login, app, err)
+		}
+	}
+}

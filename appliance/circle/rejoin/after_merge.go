@@ -1,0 +1,23 @@
+package rejoin
+
+import (
+	"context"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+)
+
+// RequestAfterMerge asks a box of another circle to let this one in again. Its chain, r, has given this box up: the circle of
+// this box went there while it was away. Somebody has to say yes, as to any box that comes home.
+func (h *Manager) RequestAfterMerge(ctx context.Context, box ident.BoxID, r *roster.State) (*Removal, error) {
+	self, _ := r.Box(h.cfg.Key.BoxID())
+	c := syncRequest{Circle: r.Circle(), ChainLen: r.Len(), Head: r.Head(), Admission: roster.Encode(h.admissionRequest(r, self, box))}
+	resp, err := h.sendRequest(ctx, box, c)
+	if err != nil || !resp.AwaitingApproval {
+		return nil, err
+	}
+	peerBox, _ := r.Box(box)
+	house, _ := r.House(peerBox.House)
+	return &Removal{Since: time.UnixMilli(self.Until), Box: peerBox.Name, House: house.Name, TooOld: resp.TooOld}, nil
+}

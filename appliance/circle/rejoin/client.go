@@ -1,0 +1,204 @@
+package rejoin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/wire"
+)
+
+// maxRequestsPerAttempt bounds the calls of one try: a chain may come in parts, and the
+// admission after it.
+const maxRequestsPerAttempt = 64
+
+// attemptTimeout bounds one try at one box, with all that it fetches: another box may know the way.
+const attemptTimeout = 5 * time.Minute
+
+var (
+	errForked            = errors.New("the circle has parted: both sides went on without each other")
+	errStolen            = errors.New("this box was marked as stolen")
+	errLeftCircle        = errors.New("this box has left the circle")
+	errUnreachable       = errors.New("not in reach")
+	errNoRelevantChanges = errors.New("no news")
+	errChainTooLong      = errors.New("the chain does not end")
+)
+
+// pollMembers asks the other members one after the other, until one shows the way home.
+func (h *Manager) pollMembers(ctx context.Context) error {
+	mine := h.roster()
+	if mine == nil {
+		return errNoRelevantChanges
+	}
+	if self, _ := mine.Box(h.cfg.Key.BoxID()); hasLeftCircle(self) {
+		return errLeftCircle
+	}
+	last := errNoRelevantChanges
+	for _, b := range mine.Members() {
+		if b.ID == h.cfg.Key.BoxID() {
+			continue
+		}
+		err := h.tryRejoinVia(ctx, b.ID, mine)
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, errNoRelevantChanges) {
+			last = fmt.Errorf("%s: %w", b.ID.Short(), err)
+		}
+	}
+	return last
+}
+
+// tryRejoinVia hears the news of one box, and goes home if it is there.
+func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roster.State) error {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	latest, admit, abandonOwnSide := mine, []byte(nil), false
+	for range maxRequestsPerAttempt {
+		r, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: latest.Len(), Head: latest.Head(), Admission: admit, Choice: h.loadChoice()})
+		switch {
+		case err != nil:
+			return err
+		case r.Forked && latest != mine:
+			return errForked
+		case r.Forked:
+			if latest, err = h.resolveFork(ctx, box, mine); err != nil {
+				return err
+			}
+			abandonOwnSide = true
+			continue
+		case len(r.Changes) > 0:
+			if latest, err = extendRoster(latest, r); err != nil {
+				return err
+			}
+			continue
+		}
+		self, _ := latest.Box(h.cfg.Key.BoxID())
+		switch {
+		case self.Status == roster.StatusStolen:
+			return errStolen
+		case hasLeftCircle(self): // it did not hear that it was let go
+			h.setRemoval(nil)
+			h.cfg.SetPendingRoster(latest)
+			return errLeftCircle
+		case abandonOwnSide && latest.IsActive(self.ID):
+			return h.mergeIntoOtherSide(ctx, latest, r)
+		case !abandonOwnSide && latest.IsActive(self.ID) && latest.Era() == mine.Era() && self.Rev == h.ownRevision(mine):
+			return errNoRelevantChanges // an ordinary lag: the circle's shard brings it
+		case latest.IsActive(self.ID):
+			return h.completeRejoin(ctx, latest, r)
+		case r.AwaitingApproval:
+			peerBox, _ := latest.Box(box)
+			house, _ := latest.House(peerBox.House)
+			h.setRemoval(&Removal{Since: time.UnixMilli(self.Until), Box: peerBox.Name, House: house.Name, TooOld: r.TooOld})
+			return nil
+		case admit != nil:
+			return errors.New("not admitted, and not told why")
+		}
+		admit = roster.Encode(h.admissionRequest(latest, self, box))
+	}
+	return errChainTooLong
+}
+
+// hasLeftCircle reports whether a box is out on purpose: only an invitation brings it back.
+func hasLeftCircle(b roster.Box) bool {
+	return b.Status == roster.StatusRetired || b.Status == roster.StatusSplitOff
+}
+
+func (h *Manager) ownRevision(r *roster.State) uint64 {
+	self, _ := r.Box(h.cfg.Key.BoxID())
+	return self.Rev
+}
+
+// extendRoster verifies the news.
+func extendRoster(s *roster.State, r syncResponse) (*roster.State, error) {
+	var suffix []roster.Change
+	for _, b := range r.Changes {
+		c, err := roster.Decode(b)
+		if err != nil {
+			return nil, err
+		}
+		suffix = append(suffix, c)
+	}
+	return s.Extend(suffix, r.Head)
+}
+
+// admissionRequest is this box's wish to be what it was, signed by it.
+func (h *Manager) admissionRequest(r *roster.State, self roster.Box, inviter ident.BoxID) roster.Change {
+	body := roster.AdmitBody{
+		Circle: r.Circle(), Inviter: inviter, Box: self.ID, Rev: self.Rev, BoxName: self.Name,
+		House: self.House, Keeper: self.Keeper, KeeperKey: self.KeeperKey, Time: h.cfg.Now().UnixMilli(),
+	}
+	change := roster.NewAdmit(body, h.cfg.Key)
+	if _, _, err := r.MergeSignatures(change); errors.Is(err, roster.ErrNameTaken) { // somebody is called so by now
+		house, _ := r.House(self.House)
+		body.BoxName += " again"
+		if len(house.Boxes) == 0 {
+			body.HouseName = house.Name + " again"
+		}
+		change = roster.NewAdmit(body, h.cfg.Key)
+	}
+	return change
+}
+
+// completeRejoin takes the place in the circle that the others have for this box.
+func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp syncResponse) error {
+	if resp.Replica == 0 {
+		return errors.New("a member without a place")
+	}
+	h.cfg.SetPendingRoster(r)
+	if err := h.cfg.Node.Rejoin(ctx, resp.Replica, resp.Members); err != nil {
+		return err
+	}
+	h.setRemoval(nil)
+	h.log.Info("home again", "era", r.Era())
+	return nil
+}
+
+// mergeIntoOtherSide has this side of the circle come home to the other: the box starts anew.
+func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp syncResponse) error {
+	if resp.Replica == 0 {
+		return errors.New("a member without a place")
+	}
+	h.cfg.SetPendingRoster(r)
+	if err := h.cfg.Node.MergeInto(ctx, resp.Replica, resp.Members); err != nil {
+		return err
+	}
+	h.setRemoval(nil)
+	h.setFork(nil)
+	h.log.Info("the other side goes on", "era", r.Era())
+	return nil
+}
+
+// sendRequest makes a call, and tells which level this box reads. A box of level 1 hangs up
+// at that, and need not know: it is asked again without.
+func (h *Manager) sendRequest(ctx context.Context, box ident.BoxID, c syncRequest) (syncResponse, error) {
+	withLevel := c
+	withLevel.FormatLevel = h.cfg.SupportedLevel()
+	r, err := h.roundTrip(ctx, box, withLevel)
+	if err == nil || errors.Is(err, errUnreachable) {
+		return r, err
+	}
+	return h.roundTrip(ctx, box, c)
+}
+
+func (h *Manager) roundTrip(ctx context.Context, box ident.BoxID, c syncRequest) (r syncResponse, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	s, err := h.cfg.Host.Open(ctx, box, rejoinProtocol)
+	if err != nil {
+		return r, fmt.Errorf("%w: %w", errUnreachable, err)
+	}
+	defer s.Close()
+	defer context.AfterFunc(ctx, func() { s.Reset() })()
+	if err = wire.Write(s, c); err == nil {
+		err = s.CloseWrite()
+	}
+	if err == nil {
+		err = wire.Read(s, maxResponseSize, &r)
+	}
+	return r, err
+}

@@ -1,0 +1,211 @@
+package rejoin
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/roster"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/kv"
+)
+
+// testBox is one box with a directory of its own in memory, and its keeper.
+type testBox struct {
+	t                 *testing.T
+	name              string
+	key, keeperKey    ident.Key
+	machine           circlestate.StateMachine
+	state             *kv.Layer // nil: in no circle
+	index             uint64
+	formatLevel       uint64 // 0: it does not say
+	partitioned       bool
+	seesOnlyRequester bool // nobody but who asks is in touch
+	*Manager
+
+	pendingRoster *roster.State
+	rejoinedAs    ident.ReplicaID
+	mergedAs      ident.ReplicaID
+	members       []ident.BoxID
+}
+
+var _ Node = (*testBox)(nil)
+
+func (b *testBox) ViewCircleState(fn func(circlestate.View) error) error {
+	if b.state == nil {
+		return raftnode.ErrNoCircle
+	}
+	return fn(b.machine.View(b.state))
+}
+
+func (b *testBox) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	b.index++
+	c.ID, c.Proposer, c.Time = [16]byte{byte(b.index >> 8), byte(b.index), b.name[0]}, b.key.BoxID(), int64(b.index)
+	raw, err := circlestate.EncodeCommand(c)
+	if err != nil {
+		return circlestate.Outcome{}, err
+	}
+	if c, err = circlestate.DecodeCommand(raw); err != nil {
+		return circlestate.Outcome{}, err
+	}
+	return b.machine.Apply(b.state, b.index, c)
+}
+
+func (b *testBox) Rejoin(_ context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	b.rejoinedAs, b.members = id, boxes
+	return nil
+}
+
+func (b *testBox) MergeInto(_ context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	b.mergedAs, b.members = id, boxes
+	return nil
+}
+
+func (b *testBox) Partitioned() bool { return b.partitioned }
+
+func (b *testBox) HasQuorumWithout(ident.BoxID) bool { return !b.partitioned && !b.seesOnlyRequester }
+
+// testEnv connects boxes by pipes.
+type testEnv struct {
+	t        *testing.T
+	handlers map[ident.BoxID]func(context.Context, ident.BoxID, p2p.Stream)
+}
+
+// fakeHost is the host of one box.
+type fakeHost struct {
+	env  *testEnv
+	self ident.BoxID
+}
+
+func (p fakeHost) Handle(_ string, _ p2p.Access, fn func(context.Context, ident.BoxID, p2p.Stream)) {
+	p.env.handlers[p.self] = fn
+}
+
+func (p fakeHost) ConnectDeparted(context.Context, ident.BoxID) error { return nil }
+
+func (p fakeHost) Open(ctx context.Context, to ident.BoxID, _ string) (p2p.Stream, error) {
+	fn := p.env.handlers[to]
+	if fn == nil {
+		return nil, p2p.ErrNoLink
+	}
+	here, there := net.Pipe()
+	go func() { // ends with the stream
+		defer there.Close()
+		fn(ctx, p.self, pipeStream{there})
+	}()
+	return pipeStream{here}, nil
+}
+
+// pipeStream is a stream without half-closing.
+type pipeStream struct{ net.Conn }
+
+func (p pipeStream) CloseWrite() error { return nil }
+func (p pipeStream) Reset() error      { return p.Close() }
+
+func newTestEnv(t *testing.T) *testEnv {
+	return &testEnv{t: t, handlers: map[ident.BoxID]func(context.Context, ident.BoxID, p2p.Stream){}}
+}
+
+func (w *testEnv) newBox(n byte, name string) *testBox {
+	w.t.Helper()
+	key := func(b byte) ident.Key {
+		k, err := ident.KeyFromSeed(bytes.Repeat([]byte{b}, 32))
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		return k
+	}
+	b := &testBox{t: w.t, name: name, key: key(n), keeperKey: key(n + 100)}
+	b.Manager = New(Config{
+		Key: b.key, Host: fakeHost{w, b.key.BoxID()}, Node: b, Dir: w.t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+		SetPendingRoster: func(r *roster.State) { b.pendingRoster = r },
+		SupportedLevel:   func() uint64 { return b.formatLevel },
+		Admit: func(ctx context.Context, change roster.Change, formatLevel uint64) error {
+			if b.machine.View(b.state).StoredLevel() < 2 {
+				formatLevel = 0
+			}
+			out, err := b.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, SupportedLevel: formatLevel}})
+			if err == nil && out.Code != circlestate.Done {
+				err = errors.New(string(out.Code))
+			}
+			return err
+		},
+		Now: func() time.Time { return time.UnixMilli(1_000_000) },
+	})
+	return b
+}
+
+func (b *testBox) id() ident.BoxID { return b.key.BoxID() }
+
+func (b *testBox) keeperAccount() circlestate.Account {
+	id := ident.AccountID(fmt.Sprintf("%016x", b.name[0]))
+	return circlestate.Account{ID: id, Name: "keeper-" + b.name, KeeperKey: b.keeperKey.Public(), SealedKey: []byte{1}, Password: []byte{1}}
+}
+
+func (b *testBox) houseID() ident.HouseID { return ident.HouseID(fmt.Sprintf("%016x", b.name[0])) }
+
+// createCircle begins a circle.
+func (b *testBox) createCircle() {
+	b.t.Helper()
+	b.state = kv.NewLayer(kv.EmptyReader{})
+	b.mustApply(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: b.keeperAccount(), Change: roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Hens", Box: b.id(), BoxName: b.name, House: b.houseID(), HouseName: b.name + " house",
+		Keeper: b.keeperAccount().ID, KeeperKey: b.keeperKey.Public(), Time: 1,
+	}, b.key)}})
+}
+
+func (b *testBox) admit(o *testBox) {
+	b.t.Helper()
+	acc := o.keeperAccount()
+	b.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, Change: roster.NewAdmit(roster.AdmitBody{
+		Circle: b.roster().Circle(), Inviter: b.id(), Box: o.id(), BoxName: o.name, House: o.houseID(), HouseName: o.name + " house",
+		Keeper: acc.ID, KeeperKey: o.keeperKey.Public(), Time: 2,
+	}, b.key, o.key)}})
+}
+
+// copyStateFrom gives this box the directory that another has now.
+func (b *testBox) copyStateFrom(o *testBox) {
+	b.t.Helper()
+	b.state = kv.NewLayer(kv.EmptyReader{})
+	for k, v := range o.state.Scan(nil, nil) {
+		b.state.Put(slices.Clone(k), slices.Clone(v))
+	}
+	b.index = o.index
+}
+
+func (b *testBox) mustApply(c circlestate.Command) {
+	b.t.Helper()
+	out, err := b.ProposeCommand(context.Background(), c)
+	if err != nil || out.Code != circlestate.Done {
+		b.t.Fatalf("%+v: %q %v", c, out.Code, err)
+	}
+}
+
+func (b *testBox) takeOver(lost ...*testBox) {
+	b.t.Helper()
+	r := b.roster()
+	body := roster.TakeoverBody{Circle: r.Circle(), Box: b.id(), Era: r.Era() + 1, Head: r.Head(), Time: 3}
+	for _, o := range lost {
+		box, _ := r.Box(o.id())
+		body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: box.ID, Rev: box.Rev})
+	}
+	slices.SortFunc(body.LostBoxes, func(x, y roster.BoxRevision) int { return strings.Compare(string(x.Box), string(y.Box)) })
+	b.mustApply(circlestate.Command{Takeover: &circlestate.Takeover{Change: roster.NewTakeover(body, b.key, b.keeperKey), Replica: 50}})
+}
+
+func (b *testBox) removalBody(o *testBox) roster.RemoveBody {
+	box, _ := b.roster().Box(o.id())
+	return roster.RemoveBody{Circle: b.roster().Circle(), Box: o.id(), Rev: box.Rev, Time: 4}
+}
+
+func (b *testBox) poll() error { return b.pollMembers(b.t.Context()) }

@@ -1,0 +1,333 @@
+package rejoin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/statedir"
+	"redhen/provision/wire"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Why nobody was picked.
+var (
+	// ErrNotForked says that no other side went on alone, as far as this box knows.
+	ErrNotForked = errors.New("no other house went on alone")
+	// ErrHouseOnNeitherSide says that the house belongs to neither side.
+	ErrHouseOnNeitherSide = errors.New("that house is on neither side")
+	// ErrNotKeeperBeforeFork says that the key is that of no keeper from before the sides parted.
+	ErrNotKeeperBeforeFork = errors.New("not a keeper of the circle as it was")
+)
+
+// Explanation is a decision that was not taken, for a person.
+type Explanation struct{ Code, English string }
+
+// Explain returns the words for an error of Keep, false when it is none.
+func Explain(err error) (Explanation, bool) {
+	switch {
+	case errors.Is(err, ErrNotForked):
+		return Explanation{"not-parted", "No other side of the circle went on alone, as far as this box knows. Nothing was changed. If a house has just come back, wait a minute until the boxes have met."}, true
+	case errors.Is(err, ErrHouseOnNeitherSide):
+		return Explanation{"no-side", "That house is on neither side. Nothing was changed. Name a house of one side, as redhen status shows them."}, true
+	case errors.Is(err, ErrNotKeeperBeforeFork):
+		return Explanation{"not-keeper", "That account kept no box before the two sides parted, so it has no say in this. Nothing was changed. Ask a keeper who did."}, true
+	}
+	return Explanation{}, false
+}
+
+// Fork says that this side of the circle and another one each went on alone, so that
+// a person has to pick which goes on for both.
+type Fork struct {
+	Since        time.Time // of the later of the two, by its clock
+	LocalHouses  []string  // houses of this side
+	RemoteHouses []string  // houses of the other
+	ChosenHouse  string    // a house of the side that was picked; empty: nobody picked yet
+
+	commonRoster, localRoster, remoteRoster *roster.State
+}
+
+// sideChoice is a keeper's word that one side goes on for both. It names the change with
+// which each of them left the chain that they had in common.
+type sideChoice struct {
+	CommonHead [32]byte `cbor:"1,keyasint"` // head of that chain
+	WinnerHead [32]byte `cbor:"2,keyasint"` // head after the first change of the side that goes on
+	LoserHead  [32]byte `cbor:"3,keyasint"` // and of the one that comes home
+	Time       int64    `cbor:"4,keyasint"`
+}
+
+// signedChoice is a pick with its signature.
+type signedChoice struct {
+	Choice []byte `cbor:"1,keyasint"`
+	Key    []byte `cbor:"2,keyasint"` // of a keeper of the common chain
+	Sig    []byte `cbor:"3,keyasint"`
+}
+
+const (
+	choiceSignaturePurpose = "redhen pick"
+	maxChoiceFileSize      = 1 << 10 // bytes
+)
+
+// firstDivergentHead is the head with which a side left the common chain.
+func firstDivergentHead(side, base *roster.State) [32]byte {
+	h, _ := side.HeadAt(base.Len() + 1)
+	return h
+}
+
+// verify returns what a keeper of the common chain picked; ErrNotKeeperBeforeFork when none did.
+func (s signedChoice) verify(base *roster.State) (p sideChoice, err error) {
+	if err := wire.Unmarshal(s.Choice, &p); err != nil {
+		return p, err
+	}
+	isKeeper := false
+	for _, b := range base.Members() {
+		isKeeper = isKeeper || string(b.KeeperKey) == string(s.Key)
+	}
+	if !isKeeper || p.CommonHead != base.Head() || !ident.Verify(s.Key, choiceSignaturePurpose, s.Choice, s.Sig) {
+		return p, ErrNotKeeperBeforeFork
+	}
+	return p, nil
+}
+
+func (h *Manager) choicePath() string { return filepath.Join(h.cfg.Dir, statedir.BranchChoiceFile) }
+
+// loadChoice is what was picked here, or heard, last.
+func (h *Manager) loadChoice() *signedChoice {
+	b, err := atomicfile.ReadWithBackup(h.choicePath(), maxChoiceFileSize)
+	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			h.log.Warn("pick", "err", err)
+		}
+		return nil
+	}
+	var s signedChoice
+	if err := wire.Unmarshal(b, &s); err != nil {
+		h.log.Warn("pick", "err", err)
+		return nil
+	}
+	return &s
+}
+
+// Fork tells whether two sides went on alone, nil when they did not.
+func (h *Manager) Fork() *Fork {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.fork
+}
+
+// ChooseSide has a keeper pick the side that goes on for both, by the name of one of its
+// houses. The other side comes home with all it has.
+func (h *Manager) ChooseSide(house string, key ident.Key) error {
+	p := h.Fork()
+	if p == nil {
+		return ErrNotForked
+	}
+	winner, loser := firstDivergentHead(p.localRoster, p.commonRoster), firstDivergentHead(p.remoteRoster, p.commonRoster)
+	switch here, there := slices.Contains(p.LocalHouses, house), slices.Contains(p.RemoteHouses, house); {
+	case !here && !there:
+		return fmt.Errorf("%w: %q", ErrHouseOnNeitherSide, house)
+	case !here:
+		winner, loser = loser, winner
+	}
+	body := wire.MustMarshal(sideChoice{p.commonRoster.Head(), winner, loser, h.cfg.Now().UnixMilli()})
+	s := signedChoice{body, key.Public(), key.Sign(choiceSignaturePurpose, body)}
+	if _, err := s.verify(p.commonRoster); err != nil {
+		return err
+	}
+	h.log.Info("picked", "house", house)
+	return atomicfile.WriteWithBackup(h.choicePath(), wire.MustMarshal(s))
+}
+
+// pollLostBoxes looks for those that this side gave up when it went on alone: they may have
+// done the same.
+func (h *Manager) pollLostBoxes(ctx context.Context) error {
+	mine := h.roster()
+	awaited := func(b roster.Box) bool {
+		here, _ := mine.Box(b.ID)
+		return !mine.IsActive(b.ID) && !here.Status.IsLockedOut()
+	}
+	if p := h.Fork(); p != nil && !slices.ContainsFunc(p.remoteRoster.Members(), awaited) {
+		h.setFork(nil) // all of them are home, or never will be
+	}
+	if mine.Era() == 0 {
+		return nil
+	}
+	last := error(nil)
+	for _, b := range mine.Boxes() {
+		if b.Status != roster.StatusLost || !h.canReach(ctx, b.ID) {
+			continue
+		}
+		if err := h.tryRejoinVia(ctx, b.ID, mine); err != nil && !errors.Is(err, errNoRelevantChanges) {
+			last = fmt.Errorf("%s: %w", b.ID.Short(), err)
+		}
+	}
+	return last
+}
+
+// canReach reports whether a box that left is in reach.
+func (h *Manager) canReach(ctx context.Context, box ident.BoxID) bool {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	return h.cfg.Host.ConnectDeparted(ctx, box) == nil
+}
+
+// fetchOtherSide finds where the chains parted, and verifies the other one.
+func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *roster.State) (base, theirs *roster.State, r syncResponse, err error) {
+	low, high := 0, mine.Len()
+	for low < high { // Invariant: the first low changes are in common
+		n := (low + high + 1) / 2
+		head, _ := mine.HeadAt(n)
+		probe, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: n, Head: head, ProbeOnly: true})
+		if err != nil {
+			return nil, nil, r, err
+		}
+		if probe.Forked {
+			high = n - 1
+		} else {
+			low = n
+		}
+	}
+	if base, err = h.rosterPrefix(low); err != nil || base == nil {
+		return nil, nil, r, errors.Join(errForked, err)
+	}
+	theirs = base
+	for range maxRequestsPerAttempt {
+		r, err = h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: theirs.Len(), Head: theirs.Head(), Choice: h.loadChoice()})
+		if err != nil || r.Forked {
+			return nil, nil, r, cmp.Or(err, errForked)
+		}
+		if len(r.Changes) == 0 {
+			return base, theirs, r, nil
+		}
+		if theirs, err = extendRoster(theirs, r); err != nil {
+			return nil, nil, r, err
+		}
+	}
+	return nil, nil, r, errChainTooLong
+}
+
+// rosterPrefix returns the first changes of the chain here.
+func (h *Manager) rosterPrefix(n int) (s *roster.State, err error) {
+	err = h.cfg.Node.ViewCircleState(func(v circlestate.View) (err error) {
+		s, err = roster.Replay(v.RosterChanges(0, n))
+		return err
+	})
+	return s, err
+}
+
+// resolveFork judges another side of the circle. It returns their chain when this box is to
+// leave its own for it.
+func (h *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster.State) (*roster.State, error) {
+	base, theirs, r, err := h.fetchOtherSide(ctx, box, mine)
+	if err != nil {
+		return nil, err
+	}
+	weTookOver, theyTookOver := mine.Era() > base.Era(), theirs.Era() > base.Era()
+	switch self, _ := theirs.Box(h.cfg.Key.BoxID()); {
+	case self.Status == roster.StatusSplitOff: // each side stays what it is: there is nothing to pick
+		h.setFork(nil)
+		return nil, errLeftCircle
+	case weTookOver && !theyTookOver && r.HasMajority: // most of those from before went on without a takeover
+		h.setFork(nil)
+		return theirs, nil
+	case !weTookOver || !theyTookOver:
+		h.setFork(nil)
+		return nil, errForked
+	}
+	p := &Fork{commonRoster: base, localRoster: mine, remoteRoster: theirs, LocalHouses: houseNames(mine), RemoteHouses: houseNames(theirs), Since: lastTakeoverTime(base, mine, theirs)}
+	chosen := h.resolveChoice(p, r.Choice)
+	p.ChosenHouse = chosen.houseName(p)
+	h.setFork(p)
+	if chosen.remote {
+		return theirs, nil
+	}
+	return nil, errForked
+}
+
+// chosenSide is what was picked of two sides.
+type chosenSide struct{ local, remote bool }
+
+func (c chosenSide) houseName(p *Fork) string {
+	switch {
+	case c.local && len(p.LocalHouses) > 0:
+		return p.LocalHouses[0]
+	case c.remote && len(p.RemoteHouses) > 0:
+		return p.RemoteHouses[0]
+	}
+	return ""
+}
+
+// resolveChoice says what was picked. What was picked here counts before what others say; what
+// others say is kept, so that it counts when they are away.
+func (h *Manager) resolveChoice(p *Fork, received *signedChoice) chosenSide {
+	for _, s := range []*signedChoice{h.loadChoice(), received} {
+		if s == nil {
+			continue
+		}
+		decoded, err := s.verify(p.commonRoster)
+		if err != nil {
+			continue // of another parting
+		}
+		c := chosenSide{local: decoded.WinnerHead == firstDivergentHead(p.localRoster, p.commonRoster), remote: decoded.WinnerHead == firstDivergentHead(p.remoteRoster, p.commonRoster)}
+		if !c.local && !c.remote {
+			continue
+		}
+		if s == received {
+			if err := atomicfile.WriteWithBackup(h.choicePath(), wire.MustMarshal(*s)); err != nil {
+				h.log.Warn("keep pick", "err", err)
+			}
+		}
+		return c
+	}
+	return chosenSide{}
+}
+
+// receiveChoice takes note of what another box says was picked.
+func (h *Manager) receiveChoice(received *signedChoice) {
+	if p := h.Fork(); p != nil && received != nil {
+		next := *p
+		next.ChosenHouse = h.resolveChoice(p, received).houseName(p)
+		h.setFork(&next)
+	}
+}
+
+// isThisSideChosen reports whether a keeper picked this side for both, so that a box of the
+// other one needs nobody's yes any more.
+func (h *Manager) isThisSideChosen() bool {
+	p := h.Fork()
+	return p != nil && h.resolveChoice(p, nil).local
+}
+
+func (h *Manager) setFork(p *Fork) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.fork = p
+}
+
+func houseNames(r *roster.State) (names []string) {
+	for _, h := range r.Houses() {
+		names = append(names, h.Name)
+	}
+	return names
+}
+
+// lastTakeoverTime is when the later of two sides went on alone.
+func lastTakeoverTime(base, mine, theirs *roster.State) time.Time {
+	at := int64(0)
+	for _, side := range []*roster.State{mine, theirs} {
+		for _, b := range side.Boxes() {
+			if was, _ := base.Box(b.ID); was.Status == roster.StatusActive && b.Status == roster.StatusLost {
+				at = max(at, b.Until)
+			}
+		}
+	}
+	return time.UnixMilli(at)
+}

@@ -1,0 +1,414 @@
+package rejoin
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/wire"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// newCircleAfterTakeover is a circle of two houses, of which ash went on without elm.
+func newCircleAfterTakeover(t *testing.T) (w *testEnv, ash, elm *testBox) {
+	t.Helper()
+	w = newTestEnv(t)
+	ash, elm = w.newBox(1, "ash"), w.newBox(2, "elm")
+	ash.createCircle()
+	ash.admit(elm)
+	elm.copyStateFrom(ash)
+	ash.takeOver(elm)
+	elm.partitioned = true
+	return w, ash, elm
+}
+
+func TestRejoin_RequiresApproval(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
+	if err := elm.poll(); err != nil {
+		t.Fatal(err)
+	}
+	if o := elm.Removal(); o == nil || o.Box != "ash" || o.House != "ash house" || o.Since.UnixMilli() != 3 {
+		t.Errorf("outcast: %+v", o)
+	}
+	if elm.rejoinedAs != 0 {
+		t.Fatal("home without anybody's yes")
+	}
+	waiting := ash.PendingRequests()
+	if len(waiting) != 1 || waiting[0].Box != elm.id() || waiting[0].Name != "elm" || waiting[0].House != "elm house" {
+		t.Fatalf("returns: %+v", waiting)
+	}
+	if err := ash.Approve(t.Context(), "another box"); !errors.Is(err, ErrNoSuchRequest) {
+		t.Errorf("another box: %v", err)
+	}
+	if err := ash.Approve(t.Context(), elm.id()); err != nil {
+		t.Fatal(err)
+	}
+	if err := elm.poll(); err != nil {
+		t.Fatal(err)
+	}
+	if elm.rejoinedAs != 51 || len(elm.members) != 2 || elm.Removal() != nil || len(ash.PendingRequests()) != 0 {
+		t.Errorf("replica %d, boxes %v, outcast %v, waiting %v", elm.rejoinedAs, elm.members, elm.Removal(), ash.PendingRequests())
+	}
+	if elm.pendingRoster == nil || elm.pendingRoster.Era() != 1 || !elm.pendingRoster.IsActive(elm.id()) {
+		t.Error("the host is not told of the members")
+	}
+}
+
+func TestRejoin_RejectedBoxMayAskAgain(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
+	if err := elm.poll(); err != nil {
+		t.Fatal(err)
+	}
+	if err := ash.Reject(elm.id()); err != nil {
+		t.Fatal(err)
+	}
+	if err := ash.Approve(t.Context(), elm.id()); !errors.Is(err, ErrNoSuchRequest) {
+		t.Errorf("let in after all: %v", err)
+	}
+	if err := errors.Join(elm.poll(), ash.Approve(t.Context(), elm.id())); err != nil {
+		t.Error(err)
+	}
+}
+
+// A survivor that was not the one to begin the new era has a place there already.
+func TestRejoin_SurvivorOfTakeoverNeedsNoApproval(t *testing.T) {
+	w := newTestEnv(t)
+	ash, elm, oak := w.newBox(1, "ash"), w.newBox(2, "elm"), w.newBox(3, "oak")
+	ash.createCircle()
+	ash.admit(elm)
+	ash.admit(oak)
+	oak.copyStateFrom(ash)
+	ash.takeOver(elm)
+	oak.partitioned = true
+	if err := oak.poll(); err != nil {
+		t.Fatal(err)
+	}
+	if oak.rejoinedAs != 51 || len(oak.members) != 2 {
+		t.Errorf("replica %d, boxes %v", oak.rejoinedAs, oak.members)
+	}
+}
+
+func TestRejoin_IgnoresReplicationLag(t *testing.T) {
+	w := newTestEnv(t)
+	ash, elm, oak := w.newBox(1, "ash"), w.newBox(2, "elm"), w.newBox(3, "oak")
+	ash.createCircle()
+	ash.admit(elm)
+	elm.copyStateFrom(ash)
+	ash.admit(oak)
+	if err := elm.poll(); !errors.Is(err, errNoRelevantChanges) || elm.rejoinedAs != 0 || len(ash.PendingRequests()) != 0 {
+		t.Errorf("%v, replica %d, %v", err, elm.rejoinedAs, ash.PendingRequests())
+	}
+}
+
+// Both went on without each other: that is for people to decide, and nothing moves.
+func TestFork_ChangesNothingWithoutChoice(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
+	elm.takeOver(ash)
+	for _, b := range []*testBox{ash, elm} {
+		if err := b.poll(); err == nil || b.rejoinedAs != 0 || b.Removal() != nil {
+			t.Errorf("%s: %v, replica %d", b.name, err, b.rejoinedAs)
+		}
+	}
+	if r, err := ash.handleRequest(elm.id(), syncRequest{Circle: elm.roster().Circle(), ChainLen: elm.roster().Len(), Head: elm.roster().Head()}); err != nil || !r.Forked {
+		t.Errorf("%+v %v", r, err)
+	}
+}
+
+func TestHandleRequest_RejectsUnknownAndStolenBoxes(t *testing.T) {
+	w, ash, elm := newCircleAfterTakeover(t)
+	stranger := w.newBox(9, "yew")
+	stranger.copyStateFrom(elm)
+	other := w.newBox(8, "fir")
+	other.createCircle()
+	ask := syncRequest{Circle: ash.roster().Circle()}
+	if _, err := ash.handleRequest(stranger.id(), ask); err == nil {
+		t.Error("a stranger heard the news")
+	}
+	if _, err := ash.handleRequest(elm.id(), syncRequest{Circle: other.roster().Circle()}); err == nil {
+		t.Error("another circle's news")
+	}
+	ash.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewDeclareStolen(ash.removalBody(elm), ash.keeperKey)}})
+	if _, err := ash.handleRequest(elm.id(), ask); err == nil {
+		t.Error("a stolen box heard the news")
+	}
+	if err := elm.poll(); err == nil || elm.rejoinedAs != 0 {
+		t.Errorf("a stolen box came home: %v", err)
+	}
+}
+
+// What another box says is believed only as far as it is signed.
+func TestExtendRoster_RejectsForgedChanges(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
+	mine := elm.roster()
+	r, err := ash.handleRequest(elm.id(), syncRequest{Circle: mine.Circle(), ChainLen: mine.Len(), Head: mine.Head()})
+	if err != nil || len(r.Changes) != 1 {
+		t.Fatalf("%+v %v", r, err)
+	}
+	if _, err := extendRoster(mine, r); err != nil {
+		t.Fatal(err)
+	}
+	c, err := roster.Decode(r.Changes[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Sigs[0].Sig[7] ^= 1
+	if _, err := extendRoster(mine, syncResponse{Changes: [][]byte{roster.Encode(c)}, Head: r.Head}); err == nil {
+		t.Error("a forged signature is believed")
+	}
+	if _, err := extendRoster(mine, syncResponse{Changes: r.Changes, Head: [32]byte{1}}); err == nil {
+		t.Error("another head is believed")
+	}
+	if _, err := extendRoster(mine, syncResponse{Changes: [][]byte{{1, 2, 3}}}); err == nil {
+		t.Error("garbage is believed")
+	}
+}
+
+// Nobody asks in another's name, nor through a box that was not asked.
+func TestHandleRequest_RejectsInvalidAdmission(t *testing.T) {
+	w, ash, elm := newCircleAfterTakeover(t)
+	current := ash.roster()
+	self, _ := current.Box(elm.id())
+	good := elm.admissionRequest(current, self, ash.id())
+	ask := func(from ident.BoxID, change roster.Change) error {
+		r, err := ash.handleRequest(from, syncRequest{Circle: current.Circle(), ChainLen: current.Len(), Head: current.Head(), Admission: roster.Encode(change)})
+		if err == nil && !r.AwaitingApproval {
+			t.Errorf("neither waiting nor refused: %+v", r)
+		}
+		return err
+	}
+	thief := w.newBox(7, "yew")
+	forged := good
+	forged.Sigs = roster.AddSignature(roster.Change{Kind: good.Kind, Body: good.Body}, thief.key).Sigs
+	if ask(elm.id(), forged) == nil {
+		t.Error("signed by another")
+	}
+	if ask(elm.id(), elm.admissionRequest(current, self, thief.id())) == nil {
+		t.Error("through another inviter")
+	}
+	old := self
+	old.Rev--
+	if ask(elm.id(), elm.admissionRequest(current, old, ash.id())) == nil {
+		t.Error("of an earlier standing")
+	}
+	if len(ash.PendingRequests()) != 0 {
+		t.Fatal("somebody waits")
+	}
+	if err := ask(elm.id(), good); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestRejoin_RenamesBoxIfNameIsTaken(t *testing.T) {
+	w, ash, elm := newCircleAfterTakeover(t)
+	other := w.newBox(4, "oak")
+	other.name = "elm" // and its house is called so, too
+	acc := other.keeperAccount()
+	acc.ID, acc.Name = "00000000000000ff", "another"
+	ash.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, Change: roster.NewAdmit(roster.AdmitBody{
+		Circle: ash.roster().Circle(), Inviter: ash.id(), Box: other.id(), BoxName: "elm", House: "00000000000000ee", HouseName: "elm house",
+		Keeper: acc.ID, KeeperKey: other.keeperKey.Public(), Time: 5,
+	}, ash.key, other.key)}})
+	if err := elm.poll(); err != nil {
+		t.Fatal(err)
+	}
+	if err := ash.Approve(t.Context(), elm.id()); err != nil {
+		t.Fatal(err)
+	}
+	b, _ := ash.roster().Box(elm.id())
+	if h, _ := ash.roster().House(b.House); b.Name != "elm again" || h.Name != "elm house again" {
+		t.Errorf("box %q in %q", b.Name, h.Name)
+	}
+}
+
+func FuzzAnswer(f *testing.F) {
+	t := &testing.T{}
+	w := newTestEnv(t)
+	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
+	ash.createCircle()
+	ash.admit(elm)
+	elm.copyStateFrom(ash)
+	ash.takeOver(elm)
+	current := ash.roster()
+	self, _ := current.Box(elm.id())
+	f.Add(wire.MustMarshal(syncRequest{Circle: current.Circle(), ChainLen: current.Len(), Head: current.Head(), Admission: roster.Encode(elm.admissionRequest(current, self, ash.id()))}))
+	f.Add(wire.MustMarshal(syncRequest{Circle: current.Circle(), ChainLen: -1}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var c syncRequest
+		if wire.Unmarshal(b, &c) != nil {
+			return
+		}
+		r, err := ash.handleRequest(elm.id(), c)
+		if err == nil && len(wire.MustMarshal(r)) > maxResponseSize {
+			t.Fatal("over the limit")
+		}
+		if ash.roster().IsActive(elm.id()) {
+			t.Fatal("a call alone let a box in")
+		}
+	})
+}
+
+// Both went on without each other: a person picks, at either box, and then the other
+// side comes home without a second yes.
+func TestFork_OtherSideMergesIntoChosenSide(t *testing.T) {
+	for _, at := range []string{"ash", "elm"} {
+		t.Run(at, func(t *testing.T) {
+			_, ash, elm := newCircleAfterTakeover(t)
+			elm.takeOver(ash)
+			elm.partitioned = false
+			for _, b := range []*testBox{ash, elm} {
+				if err := b.pollLostBoxes(t.Context()); !errors.Is(err, errForked) {
+					t.Errorf("%s: %v", b.name, err)
+				}
+			}
+			p := elm.Fork()
+			if p == nil || !slices.Equal(p.LocalHouses, []string{"elm house"}) || !slices.Equal(p.RemoteHouses, []string{"ash house"}) || p.ChosenHouse != "" {
+				t.Fatalf("parted: %+v", p)
+			}
+			by := map[string]*testBox{"ash": ash, "elm": elm}[at]
+			if err := by.ChooseSide("oak house", by.keeperKey); !errors.Is(err, ErrHouseOnNeitherSide) {
+				t.Errorf("a third house: %v", err)
+			}
+			if err := by.ChooseSide("ash house", by.key); !errors.Is(err, ErrNotKeeperBeforeFork) {
+				t.Errorf("the key of a box: %v", err)
+			}
+			// Either keeper may say so at either box.
+			if err := by.ChooseSide("ash house", elm.keeperKey); err != nil {
+				t.Fatal(err)
+			}
+			for range 3 {
+				_, _ = elm.pollLostBoxes(t.Context()), ash.pollLostBoxes(t.Context())
+			}
+			if elm.mergedAs == 0 || ash.mergedAs != 0 || elm.rejoinedAs != 0 {
+				t.Errorf("elm gave way to %d, ash to %d", elm.mergedAs, ash.mergedAs)
+			}
+			if !ash.roster().IsActive(elm.id()) || elm.pendingRoster == nil || elm.pendingRoster.Head() != ash.roster().Head() {
+				t.Error("elm is not in the circle that goes on")
+			}
+			if len(ash.PendingRequests()) != 0 {
+				t.Error("somebody is asked once more")
+			}
+			if _ = ash.pollLostBoxes(t.Context()); ash.Fork() != nil {
+				t.Error("all are home, and it is still told")
+			}
+		})
+	}
+}
+
+// Each keeper picked the own side: nothing moves, until one of them picks again.
+func TestFork_ConflictingChoicesChangeNothing(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
+	elm.takeOver(ash)
+	poll := func() {
+		for range 3 {
+			_, _ = elm.pollLostBoxes(t.Context()), ash.pollLostBoxes(t.Context())
+		}
+	}
+	poll()
+	if err := errors.Join(ash.ChooseSide("ash house", ash.keeperKey), elm.ChooseSide("elm house", elm.keeperKey)); err != nil {
+		t.Fatal(err)
+	}
+	poll()
+	if elm.mergedAs != 0 || ash.mergedAs != 0 {
+		t.Fatal("one gave way all the same")
+	}
+	if err := elm.ChooseSide("ash house", elm.keeperKey); err != nil {
+		t.Fatal(err)
+	}
+	poll()
+	if elm.mergedAs == 0 || ash.mergedAs != 0 {
+		t.Errorf("elm gave way to %d, ash to %d", elm.mergedAs, ash.mergedAs)
+	}
+}
+
+// A side that went on alone comes home to most of the circle as it was, whatever the
+// number of its era, and nobody has to pick.
+func TestFork_OriginalMajorityWins(t *testing.T) {
+	w := newTestEnv(t)
+	ash, elm, oak := w.newBox(1, "ash"), w.newBox(2, "elm"), w.newBox(3, "oak")
+	ash.createCircle()
+	ash.admit(elm)
+	ash.admit(oak)
+	for _, b := range []*testBox{elm, oak} {
+		b.copyStateFrom(ash)
+	}
+	elm.takeOver(ash, oak) // it was only the line
+	ash.partitioned, oak.partitioned = true, true
+	if err := elm.pollLostBoxes(t.Context()); !errors.Is(err, errForked) || elm.mergedAs != 0 {
+		t.Errorf("to one that knows nothing of most of them: %v", err)
+	}
+	ash.partitioned, oak.partitioned = false, false
+	if err := elm.pollLostBoxes(t.Context()); err != nil || elm.mergedAs == 0 || elm.Fork() != nil {
+		t.Errorf("%v, given way to %d", err, elm.mergedAs)
+	}
+	if err := ash.pollLostBoxes(t.Context()); err != nil || ash.mergedAs != 0 {
+		t.Errorf("the majority: %v, %d", err, ash.mergedAs)
+	}
+}
+
+// Of two houses one goes on alone, and the other is back in the same moment: that it is
+// in touch with the first does not make the two most of the circle as it was.
+func TestFork_RequesterDoesNotCountTowardsMajority(t *testing.T) {
+	w := newTestEnv(t)
+	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
+	ash.createCircle()
+	ash.admit(elm)
+	elm.copyStateFrom(ash)
+	elm.takeOver(ash)
+	ash.seesOnlyRequester = true // and not apart: it hears elm
+	if err := elm.pollLostBoxes(t.Context()); !errors.Is(err, errForked) || elm.mergedAs != 0 {
+		t.Errorf("%v, given way to %d", err, elm.mergedAs)
+	}
+}
+
+// A pick that is forged, or of another parting, moves nothing.
+func TestFork_IgnoresForgedChoice(t *testing.T) {
+	_, ash, elm := newCircleAfterTakeover(t)
+	elm.takeOver(ash)
+	_, _ = elm.pollLostBoxes(t.Context()), ash.pollLostBoxes(t.Context())
+	if err := ash.ChooseSide("ash house", ash.keeperKey); err != nil {
+		t.Fatal(err)
+	}
+	good := ash.loadChoice()
+	for name, corrupt := range map[string]func(*signedChoice){
+		"signature": func(s *signedChoice) { s.Sig = append([]byte{s.Sig[0] ^ 1}, s.Sig[1:]...) },
+		"key":       func(s *signedChoice) { s.Key = ash.key.Public() },
+		"no key":    func(s *signedChoice) { s.Key = nil },
+		"garbage":   func(s *signedChoice) { s.Choice = []byte{1, 2, 3} },
+	} {
+		bad := *good
+		corrupt(&bad)
+		if c := elm.resolveChoice(elm.Fork(), &bad); c.remote || c.local {
+			t.Errorf("%s: believed", name)
+		}
+	}
+	if c := elm.resolveChoice(elm.Fork(), good); !c.remote {
+		t.Error("the right one is not believed")
+	}
+}
+
+// A box that left by its own word does not ask to come home. One that has not heard yet
+// that it was let go hears it; nobody is asked to let it in.
+func TestRejoin_RetiredBoxDoesNotRejoin(t *testing.T) {
+	w := newTestEnv(t)
+	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
+	ash.createCircle()
+	ash.admit(elm)
+	elm.copyStateFrom(ash)
+	elm.partitioned = true
+	self, _ := ash.roster().Box(elm.id())
+	body := roster.RetireBody{Circle: ash.roster().Circle(), Box: self.ID, Rev: self.Rev, Time: 5}
+	ash.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewRetire(body, elm.key)}})
+	if err := elm.poll(); !errors.Is(err, errLeftCircle) || elm.pendingRoster == nil || elm.pendingRoster.IsActive(elm.id()) {
+		t.Errorf("a box that did not hear it: %v", err)
+	}
+	elm.copyStateFrom(ash)
+	if err := elm.poll(); !errors.Is(err, errLeftCircle) {
+		t.Errorf("a box that knows: %v", err)
+	}
+	change := elm.admissionRequest(ash.roster(), self, ash.id()) // as a box of an older release asks
+	if err := ash.recordRequest(elm.id(), roster.Encode(change), 1, false); !errors.Is(err, errLeftCircle) || len(ash.PendingRequests()) > 0 {
+		t.Errorf("%v, waiting: %+v", err, ash.PendingRequests())
+	}
+}

@@ -1,0 +1,75 @@
+package staleroster
+
+import (
+	"bytes"
+	"crypto/rand"
+	"fmt"
+	"testing"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// newTestChain has the first box found a circle and admit so many more.
+func newTestChain(extraBoxes int) []roster.Change {
+	const house, keeper = "00000000000000aa", "00000000000000bb"
+	first, keeperKey := must(ident.NewKey(rand.Reader)), must(ident.NewKey(rand.Reader)).Public()
+	chain := []roster.Change{roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Hens", Box: first.BoxID(), BoxName: "first", House: house, HouseName: "Oak", Keeper: keeper, KeeperKey: keeperKey, Time: 1,
+	}, first)}
+	circle := must(roster.Replay(chain)).Circle()
+	for i := range extraBoxes {
+		key := must(ident.NewKey(rand.Reader))
+		chain = append(chain, roster.NewAdmit(roster.AdmitBody{
+			Circle: circle, Inviter: first.BoxID(), Box: key.BoxID(), BoxName: fmt.Sprint("box ", i), House: house, Keeper: keeper, KeeperKey: keeperKey,
+		}, first, key))
+	}
+	return chain
+}
+
+func encodeChain(chain []roster.Change) []byte {
+	var b bytes.Buffer
+	must(0, writeChain(&b, must(roster.Replay(chain)), chain))
+	return b.Bytes()
+}
+
+func TestReadChain_AcceptsOnlyContinuation(t *testing.T) {
+	chain := newTestChain(changesPerPage + 2)
+	sent := encodeChain(chain)
+	for _, n := range []int{1, changesPerPage, changesPerPage + 1} {
+		if got, err := readChain(bytes.NewReader(sent), must(roster.Replay(chain[:n]))); err != nil || got.Len() != len(chain) {
+			t.Errorf("behind %d changes: %v", n, err)
+		}
+	}
+	if _, err := readChain(bytes.NewReader(sent), must(roster.Replay(newTestChain(0)))); err == nil {
+		t.Error("the chain of another circle was believed")
+	}
+}
+
+// A box that was put out later shows a chain that ends before that.
+func TestIsExtensionOf_RejectsShorterOrForeignChain(t *testing.T) {
+	chain := newTestChain(2)
+	short, long, other := must(roster.Replay(chain[:2])), must(roster.Replay(chain)), must(roster.Replay(newTestChain(3)))
+	if !isExtensionOf(long, short) || isExtensionOf(short, long) || isExtensionOf(long, long) || isExtensionOf(other, long) {
+		t.Error("only a longer chain with the same beginning extends one")
+	}
+}
+
+func FuzzReadChain(f *testing.F) {
+	chain := newTestChain(2)
+	known, full := must(roster.Replay(chain[:1])), must(roster.Replay(chain))
+	f.Add(encodeChain(chain))
+	f.Add(encodeChain(newTestChain(2)))
+	f.Fuzz(func(t *testing.T, sent []byte) {
+		if got, err := readChain(bytes.NewReader(sent), known); err == nil && roster.CommonPrefixLen(got, full) != got.Len() {
+			t.Error("believed what nobody signed")
+		}
+	})
+}

@@ -1,0 +1,72 @@
+package appliance
+
+import (
+	"net"
+	"net/netip"
+
+	"redhen/appliance/system/firstboot"
+	"redhen/board/wifi"
+	"redhen/board/wifi/hotspot"
+)
+
+// connectivity is what a box knows of its own way to the internet.
+type connectivity struct {
+	HasAddress        bool // a network gave it an address, and it is on that now
+	InternetReachable bool // not known to be without internet
+	HasCable          bool // a cable leads somewhere
+	HasRadio          bool // there is one
+	WifiState         wifi.State
+}
+
+// networkProblem is what keeps this box from reaching anybody: nobody else is to blame then.
+func (a *Appliance) networkProblem() firstboot.NetworkProblem {
+	w := connectivity{InternetReachable: !a.host.IsOffline(), HasCable: wifi.HasEthernetLink(a.cfg.MachineFS)}
+	if a.wifiControl != nil {
+		w.WifiState, w.HasRadio = a.wifiControl.State()
+	}
+	if a.cfg.OverrideP2PConfig != nil {
+		w.HasAddress = true // a simulated network does not depend on this machine's interfaces
+	} else if interfaces, err := net.Interfaces(); err == nil {
+		for _, i := range interfaces {
+			w.HasAddress = w.HasAddress || hasAssignedAddress(i)
+		}
+	}
+	return w.networkProblem()
+}
+
+func (w connectivity) networkProblem() firstboot.NetworkProblem {
+	switch {
+	case w.HasAddress && w.InternetReachable:
+		return firstboot.NetworkProblem{}
+	case w.HasAddress:
+		return firstboot.NetworkProblem{MessageKey: "snag.internet"}
+	case w.HasCable:
+		return firstboot.NetworkProblem{MessageKey: "snag.address"}
+	case w.WifiState.Link.SSID != "":
+		return firstboot.NetworkProblem{MessageKey: "snag.address.wifi", MessageArgs: []any{"name", w.WifiState.Link.SSID}}
+	case w.WifiState.Failure != wifi.NoFailure:
+		return firstboot.NetworkProblem{MessageKey: "wifi.trouble." + string(w.WifiState.Failure), MessageArgs: []any{"name", w.WifiState.Network}}
+	case w.HasRadio:
+		return firstboot.NetworkProblem{MessageKey: "snag.cable.wifi"}
+	}
+	return firstboot.NetworkProblem{MessageKey: "snag.cable"}
+}
+
+// hasAssignedAddress reports whether an interface leads to a network that gave it an address. One
+// whose cable was pulled keeps that, but does not run.
+func hasAssignedAddress(i net.Interface) bool {
+	const upAndRunning = net.FlagUp | net.FlagRunning
+	addrs, err := i.Addrs()
+	if err != nil || i.Flags&upAndRunning != upAndRunning || i.Flags&net.FlagLoopback != 0 {
+		return false
+	}
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsGlobalUnicast() && p.Addr() != hotspotAddr {
+			return true
+		}
+	}
+	return false
+}
+
+// hotspotAddr is where the box is on the network that it opens itself.
+var hotspotAddr = netip.MustParseAddr(hotspot.BoxIP)

@@ -1,0 +1,52 @@
+package appliance
+
+import (
+	"net"
+	"strings"
+	"testing"
+
+	"redhen/appliance/i18n"
+	"redhen/board/wifi"
+)
+
+// TestNetworkProblem_HasMessageForEachCause: each thing that is missing has a sentence of its own, and a friend is
+// blamed only when nothing is.
+func TestNetworkProblem_HasMessageForEachCause(t *testing.T) {
+	failedWifi := func(t wifi.JoinFailure) wifi.State { return wifi.State{Failure: t, Network: "Attic"} }
+	for want, w := range map[string]connectivity{
+		"":                                   {HasAddress: true, InternetReachable: true, HasCable: true},
+		"the internet does not answer":       {HasAddress: true, HasCable: true},
+		"No network cable is plugged in.":    {InternetReachable: true},
+		"and the box knows no Wi-Fi":         {HasRadio: true, InternetReachable: true},
+		"gives the box an address":           {HasCable: true, HasRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
+		"“Attic”, but gets no address":       {HasRadio: true, WifiState: wifi.State{Link: wifi.Link{SSID: "Attic"}}},
+		"“Attic” is not in reach":            {HasRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
+		"“Attic” does not let the box in":    {HasRadio: true, WifiState: failedWifi(wifi.FailureRejected)},
+		"“Attic” asks who somebody is":       {HasRadio: true, WifiState: failedWifi(wifi.FailureEnterpriseNetwork)},
+		"“Attic” is locked in a way that th": {HasRadio: true, WifiState: failedWifi(wifi.FailureWPA3Unsupported)},
+	} {
+		s, got := w.networkProblem(), ""
+		if s.MessageKey != "" {
+			got = i18n.English().Translate(s.MessageKey, s.MessageArgs...)
+		}
+		if !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%+v: got %q, want %q", w, got, want)
+		}
+	}
+}
+
+// TestHasAssignedAddress_FalseWithoutCable: an address that was left behind is no network.
+func TestHasAssignedAddress_FalseWithoutCable(t *testing.T) {
+	all, err := net.Interfaces()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, i := range all {
+		if i.Flags&net.FlagLoopback != 0 && hasAssignedAddress(i) {
+			t.Errorf("%s leads nowhere", i.Name)
+		}
+		if i.Flags &^= net.FlagRunning; hasAssignedAddress(i) {
+			t.Errorf("%s is on a network without a cable", i.Name)
+		}
+	}
+}

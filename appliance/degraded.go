@@ -1,0 +1,171 @@
+package appliance
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/web"
+	"redhen/appliance/health/degraded"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+)
+
+// A box that lacks its key or its circle's records runs, so that it can heal or show its files. One gate
+// stands before each of its doors, and says what it lacks.
+
+// DegradedReason says why the box cannot do its work now; zero: it can.
+func (a *Appliance) DegradedReason() degraded.Reason {
+	if why := a.fallbackReason.Load(); why != nil {
+		return *why
+	}
+	switch lacks := a.circle.IsStateMissing(); {
+	case a.keyless && lacks:
+		return degraded.Reason{Code: degraded.CodeNoBoxKeyOrCircleState}
+	case a.keyless && len(a.circle.Roster().Members()) == 1:
+		return degraded.Reason{Code: degraded.CodeNoBoxKeySoleBox}
+	case a.keyless:
+		return degraded.Reason{Code: degraded.CodeNoBoxKey}
+	case !lacks:
+		return degraded.Reason{}
+	}
+	switch known := a.knownBoxes(); {
+	case len(known) == 0:
+		return degraded.Reason{Code: degraded.CodeNoCircleStatePeersUnknown}
+	case slices.Equal(known, []ident.BoxID{a.id}):
+		return degraded.Reason{Code: degraded.CodeNoCircleStateSoleBox}
+	}
+	return degraded.Reason{Code: degraded.CodeNoCircleState}
+}
+
+// waitForCircleState waits while the box lacks its circle's records, and reports whether that ended before ctx did.
+func (a *Appliance) waitForCircleState(ctx context.Context) bool {
+	for {
+		changed := a.node.CircleChanged()
+		if !a.circle.IsStateMissing() {
+			return true
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changed:
+		}
+	}
+}
+
+// runFirstBoot does what the card asks for, once the box knows whose it is.
+func (a *Appliance) runFirstBoot(ctx context.Context) error {
+	if !a.waitForCircleState(ctx) {
+		return nil
+	}
+	return a.firstBoot.Run(ctx)
+}
+
+// replayGracePeriod is how long after its start a box is given to find its records in its log, before anybody is alarmed.
+const replayGracePeriod = 2 * time.Second
+
+// gateWhenDegraded has shut answer in the place of open while the box is stuck.
+func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degraded.Reason) http.Handler) http.Handler {
+	replayDeadline := time.Now().Add(replayGracePeriod)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if a.node != nil && time.Now().Before(replayDeadline) {
+			ctx, cancel := context.WithDeadline(r.Context(), replayDeadline)
+			a.waitForCircleState(ctx)
+			cancel()
+		}
+		// mutant: leave the doors of a stuck box open
+		if why := a.DegradedReason(); !why.IsZero() {
+			whenDegraded(why).ServeHTTP(w, r)
+			return
+		}
+		open.ServeHTTP(w, r)
+	})
+}
+
+// gateLocalAPI stands before the door of commands.
+func (a *Appliance) gateLocalAPI(open http.Handler) http.Handler {
+	return a.gateWhenDegraded(open, api.DegradedAPI{BoxInfo: a.BoxInfo, Reset: a.ArchiveAndReset, FullAPI: open, Logger: a.log}.Handler)
+}
+
+// gateNetworkHandler stands before the doors of people and their programs.
+func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
+	pages := sync.OnceValues(a.newDegradedPages) // most boxes never need them
+	return a.gateWhenDegraded(open, func(why degraded.Reason) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			// mutant: take writes without a key
+			switch degradedPages, err := pages(); {
+			case a.node != nil && r.URL.Path == "/healthz":
+				a.handleHealthz(w, r)
+			case why.CanReadFiles() && isReadOrLoginRequest(r):
+				open.ServeHTTP(w, r)
+			case err != nil:
+				a.log.Error("pages", "err", err)
+				http.Error(w, why.FullText(nil), http.StatusServiceUnavailable)
+			default:
+				rejectInternetPlaintext(degradedPages.Handler(why)).ServeHTTP(w, r)
+			}
+		})
+	})
+}
+
+func (a *Appliance) newDegradedPages() (*web.DegradedServer, error) {
+	cfg := web.DegradedConfig{Name: a.identity.Load().Name, Card: a.cfg.BootDir != "", Logger: a.log}
+	if a.wifiControl != nil {
+		cfg.Wifi = a.wifiControl
+	}
+	return web.NewDegradedServer(cfg)
+}
+
+// isReadOrLoginRequest reports whether a request is one of those by which people log in and read.
+func isReadOrLoginRequest(r *http.Request) bool {
+	top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	switch r.Method {
+	case http.MethodOptions, "PROPFIND":
+		return true
+	case http.MethodGet, http.MethodHead:
+		return slices.Contains([]string{"dav", "login", "files", "get", "small", "zip", "live"}, top)
+	}
+	return r.Method == http.MethodPost && (top == "login" || top == "logout")
+}
+
+// runKeyless runs no more of a box than reading needs. It has no key, so it meets nobody.
+func (a *Appliance) runKeyless(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	nodeCtx, stopNode := context.WithCancel(context.WithoutCancel(ctx))
+	group.Go(func() error { return wrapServiceError("node", a.node.Run(nodeCtx)) })
+	group.Go(func() error {
+		defer stopNode()
+		return wrapServiceError("doors", a.serveFrontends(ctx))
+	})
+	group.Go(func() error { return wrapServiceError("key", a.waitForKeyFileChange(ctx)) })
+	group.Go(func() error { return wrapServiceError("old life", a.waitForReset(ctx)) })
+	a.startRescueServices(ctx, group)
+	return group.Wait()
+}
+
+// startRescueServices runs what lets its keeper find a box that is stuck, and help it.
+func (a *Appliance) startRescueServices(ctx context.Context, group *errgroup.Group) {
+	group.Go(func() error { return wrapServiceError("wifi", a.runWifi(ctx)) })
+	group.Go(func() error { return wrapServiceError("stick", a.importWifiFromUSB(ctx)) })
+	group.Go(func() error { return wrapServiceError("panel", a.runPanel(ctx)) })
+	group.Go(func() error { return wrapServiceError("names", a.runMDNSResponder(ctx)) })
+	group.Go(func() error { return wrapServiceError("card", a.handleCardResetRequest(ctx)) })
+}
+
+// waitForKeyFileChange returns raftnode.ErrRestartRequired when somebody has put another key file there.
+func (a *Appliance) waitForKeyFileChange(ctx context.Context) error {
+	for !a.keyFiles.HasChanged() {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(a.cfg.RetryDelay):
+		}
+	}
+	return raftnode.ErrRestartRequired
+}

@@ -1,0 +1,396 @@
+package appliance
+
+import (
+	"context"
+	"errors"
+	"html"
+	"image"
+	"io"
+	"net"
+	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/update"
+	"redhen/board/panel"
+	"redhen/board/wifi/hotspot"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/localname"
+	"redhen/provision/statedir"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+var letterContent = strings.Repeat("dear hen, ", 20_000) // too long to lie in a state
+
+// newUsedStateDir is the state directory of a box that is alone in its circle, and has a letter.
+func newUsedStateDir(t *testing.T) (dir string, id ident.BoxID) {
+	t.Helper()
+	dir = t.TempDir()
+	b := startBox(t, dir)
+	b.createCircle(t)
+	if status, _, text := b.doRequest(t, "PUT", "/dav/anna/letter.txt", testPassword, strings.NewReader(letterContent)); status != 201 {
+		t.Fatal(status, text)
+	}
+	waitUntil(t, "a plate", func() bool { return b.identity.Load().Box != "" })
+	b.stop(t)
+	removeFiles(t, dir, statedir.ControlSocket)
+	return dir, b.id
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func removeFiles(t *testing.T, dir string, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		must(t, os.RemoveAll(filepath.Join(dir, name)))
+	}
+}
+
+func withFastRetry(c *Config) { c.RetryDelay = 20 * time.Millisecond }
+
+// assertDegraded sees that browsers, programs and commands are told the same.
+func assertDegraded(t *testing.T, dir, webAddr string, code degraded.Code) {
+	t.Helper()
+	for _, request := range []string{"GET /", "GET /claim", "POST /claim", "POST /join", "POST /found", "POST /receive", "POST /wifi", "PUT /dav/anna/x", "POST /v1/anew"} {
+		for _, w := range i18n.Languages() {
+			method, path, _ := strings.Cut(request, " ")
+			req, _ := http.NewRequest(method, "http://"+webAddr+path, nil)
+			req.Header.Set("Accept-Language", w.Lang())
+			resp, err := http.DefaultClient.Do(req)
+			must(t, err)
+			text, _ := io.ReadAll(resp.Body)
+			resp.Body.Close()
+			if resp.StatusCode != 503 || !strings.Contains(string(text), degraded.Reason{Code: code}.Fault(w).Description) || strings.Contains(string(text), "<html") != (method == "GET") {
+				t.Fatalf("%s in %s: %d %.300s", request, w.Lang(), resp.StatusCode, text)
+			}
+		}
+	}
+	_, err := api.NewClient(dir).Status(t.Context())
+	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != string(code) {
+		t.Errorf("status: %v, want %s", err, code)
+	}
+}
+
+// Rule: any one thing of a circle is enough for a box not to be new, and then it gets no new key.
+func TestOpen_TreatsBoxAsNewOnlyWithoutCircleData(t *testing.T) {
+	t.Parallel()
+	used, _ := newUsedStateDir(t)
+	for _, name := range []string{statedir.ChunksDir, statedir.RaftLogDir, statedir.ShardsDir, statedir.MembersFile, statedir.NameplateFile} {
+		dir := t.TempDir()
+		must(t, os.Rename(filepath.Join(used, name), filepath.Join(dir, name)))
+		if name != statedir.NameplateFile { // without its key, that may be of an earlier life
+			if a, err := Open(testConfig(dir)); err == nil {
+				a.close()
+			}
+		}
+		if err := os.Link(filepath.Join(used, statedir.KeyFile), filepath.Join(dir, statedir.KeyFile)); err != nil {
+			t.Fatalf("a new key beside %s: %v", name, err)
+		}
+		b := startBox(t, dir)
+		err := b.Circle().Create(t.Context(), "Foxes", circle.BoxLocation{House: "Den", Box: "fox"}, circle.UserDetails{Login: "fox", Password: testPassword})
+		if !errors.Is(err, circle.ErrInCircle) || b.BoxInfo().ClaimCode != "" || slices.Contains(b.advertisedLabels(), localname.UnclaimedLabel) {
+			t.Errorf("with %s it is new: %v, %+v", name, err, b.BoxInfo())
+		}
+		b.stop(t)
+	}
+	removeFiles(t, used, statedir.MembersFile+statedir.SuffixNew)
+	b := startBox(t, used) // a key, and notes
+	b.stop(t)
+	startBox(t, used).createCircle(t)
+}
+
+// Rule: a box without its records says so everywhere, does nothing that a card asks of a new one, and
+// begins anew by a file there, with nothing thrown away.
+func TestDegraded_WithoutCircleState(t *testing.T) {
+	t.Parallel()
+	dir, old := newUsedStateDir(t)
+	removeFiles(t, dir, statedir.ShardsDir, statedir.RaftLogDir)
+	card := t.TempDir()
+	withCard := func(c *Config) { c.BootDir = card }
+	must(t, os.WriteFile(filepath.Join(card, "redhen-reset.txt"), nil, 0o600))
+	b := startBox(t, dir, withFastRetry, withCard)
+	assertDegraded(t, dir, b.Addr(), degraded.CodeNoCircleStateSoleBox)
+	if s, light := b.currentPanel(t.Context()); light != panel.LEDError || s.ClaimCode.Value != "" || s.Title != "Mill Lane, hen" || !strings.Contains(s.StatusText, "lost its records") {
+		t.Errorf("screen: %q, %q, code %q, light %v", s.Title, s.StatusText, s.ClaimCode.Value, light)
+	}
+	if !slices.Contains(b.advertisedLabels(), "hen") || (&wifiController{Appliance: b.Appliance, startTime: time.Now()}).hotspotPassword() == "" {
+		t.Errorf("it answers to %q, or its own Wi-Fi is open", b.advertisedLabels())
+	}
+	if b.node.CollectGarbage(t.Context()) == nil {
+		t.Error("it takes the bytes of the files for garbage")
+	}
+	if !b.firstBoot.Seed().PasswordReset.Requested || b.checkHealth(t.Context()) == nil {
+		t.Error("the card's wish is forgotten, or a release on trial would stay")
+	}
+	b.stop(t)
+
+	flagFile := filepath.Join(card, "Redhen-Anew.txt.txt")
+	must(t, os.WriteFile(flagFile, nil, 0o600))
+	s := serveInBackground(t, dir, withCard)
+	if now := s.waitUntilOperational(t); now.ID == old || now.ClaimCode == "" {
+		t.Errorf("not fresh: %+v", now)
+	}
+	chunks, _ := filepath.Glob(filepath.Join(dir, statedir.PreResetDirPrefix+"*", statedir.ChunksDir, "??", "*"))
+	if _, err := os.Stat(flagFile); err == nil || len(chunks) == 0 || len(statedir.UnknownFiles(os.DirFS(dir))) > 0 {
+		t.Errorf("the order: %v; set aside: %q", err, chunks)
+	}
+}
+
+// Rule: a key heals from its spare. Without one people fetch their files, and nothing is taken, until it is back.
+func TestDegraded_WithoutKey(t *testing.T) {
+	t.Parallel()
+	dir, id := newUsedStateDir(t)
+	removeFiles(t, dir, statedir.KeyFile)
+	b := startBox(t, dir)
+	if now := b.BoxInfo(); now.ID != id || !now.Claimed || b.ArchiveAndReset() == nil || api.NewClient(dir).Reset(t.Context()) == nil {
+		t.Fatalf("not healed, or it begins anew all the same: %+v", now)
+	}
+	waitUntil(t, "the diary tells", func() bool {
+		lines, _ := b.statusMonitor.EventLog(nil, 1)
+		return len(lines) > 0 && strings.Contains(lines[0].Description, "The key of")
+	})
+	b.stop(t)
+
+	key, err := os.ReadFile(filepath.Join(dir, statedir.KeyFile))
+	must(t, err)
+	removeFiles(t, dir, statedir.KeyFile, statedir.BackupKeyFile)
+	b = startBox(t, dir, withFastRetry)
+	assertDegraded(t, dir, b.Addr(), degraded.CodeNoBoxKeySoleBox)
+	if status, _, text := b.doRequest(t, "GET", "/dav/anna/letter.txt", testPassword, nil); text != letterContent {
+		t.Errorf("WebDAV: %d", status)
+	}
+	if status, _, _ := b.doRequest(t, "GET", "/dav/anna/letter.txt", "", nil); status != 401 {
+		t.Errorf("a stranger: %d", status)
+	}
+	if pages := crawlWebUI(t, b, "/login", "/files/anna", "/files/anna?pick"); pages["/get/anna/letter.txt?save"] != letterContent || !strings.Contains(pages["/files/anna"], "lost its key") {
+		t.Errorf("no letter for a browser, or no word of the key: %s", pages["/files/anna"])
+	}
+	must(t, os.WriteFile(filepath.Join(dir, statedir.KeyFile), key, 0o600))
+	err = <-b.runResult
+	if b.runResult <- nil; !errors.Is(err, raftnode.ErrRestartRequired) || !startBox(t, dir).BoxInfo().Claimed {
+		t.Errorf("it does not go on with its key: %v", err)
+	}
+}
+
+// crawlWebUI has anna follow every link and form but the log-out, and returns what she gets. All must work.
+func crawlWebUI(t *testing.T, b *testBox, from ...string) map[string]string {
+	t.Helper()
+	jar, _ := cookiejar.New(nil)
+	linkPattern, pages := regexp.MustCompile(`(<a [^>]*href|method="post" action)="(/[^"]+)"`), map[string]string{}
+	form := url.Values{"login": {"anna"}, "password": {testPassword}}.Encode()
+	var visit func(method, path string)
+	visit = func(method, path string) {
+		req, _ := http.NewRequest(method, "http://"+b.Addr()+path, strings.NewReader(form))
+		req.Header.Set("Origin", "http://"+b.Addr())
+		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		resp, err := (&http.Client{Jar: jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(req)
+		must(t, err)
+		text, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if pages[path] = string(text); resp.StatusCode >= 500 {
+			t.Errorf("%s %s is offered, and answers %d", method, path, resp.StatusCode)
+		}
+		for _, m := range linkPattern.FindAllStringSubmatch(string(text), -1) {
+			to, post := html.UnescapeString(m[2]), strings.HasPrefix(m[1], "method")
+			if _, seen := pages[to]; !seen && to != "/logout" || post && to == "/login" && method == "GET" {
+				visit(map[bool]string{true: "POST", false: "GET"}[post], to)
+			}
+		}
+	}
+	for _, path := range from {
+		visit("GET", path)
+	}
+	return pages
+}
+
+// startEvents are those of a box that is served.
+type startEvents chan api.BoxInfo
+
+func serveInBackground(t *testing.T, dir string, options ...func(*Config)) startEvents {
+	cfg, s := testConfig(dir), make(startEvents, 100)
+	for _, c := range append(options, withFastRetry) {
+		c(&cfg)
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		defer close(s)
+		if err := Serve(t.Context(), cfg, func(b api.BoxInfo) error { s <- b; return nil }); err != nil {
+			t.Errorf("serve: %v", err)
+		}
+	})
+	t.Cleanup(wg.Wait)
+	return s
+}
+
+func (s startEvents) waitUntilOperational(t *testing.T) api.BoxInfo {
+	t.Helper()
+	for timeout := time.After(testTimeout); ; {
+		select {
+		case b := <-s:
+			if b.DegradedReason.IsZero() {
+				return b
+			}
+		case <-timeout:
+			t.Fatal("the box stays stuck")
+		}
+	}
+}
+
+// Rule: whatever ends a start is said at the usual address, and the box starts by itself once it can.
+func TestServe_ShowsFallbackPageAfterFailedStart(t *testing.T) {
+	t.Parallel()
+	dir, id := newUsedStateDir(t)
+	for _, name := range []string{".", statedir.RaftLogDir, statedir.ChunksDir, statedir.ShardsDir, statedir.JournalsDir} {
+		t.Run("a file for "+name, func(t *testing.T) {
+			path, away := filepath.Join(dir, name), filepath.Join(t.TempDir(), "away")
+			must(t, errors.Join(os.Rename(path, away), os.WriteFile(path, nil, 0o600)))
+			t.Cleanup(func() { must(t, errors.Join(os.Remove(path), os.Rename(away, path))) })
+			d := &fakeDisplay{make(chan *image.RGBA, 100), make(chan panel.LEDState, 100)}
+			s := serveInBackground(t, dir, func(c *Config) { c.Panel.Light = fakeLight{d} })
+			first := <-s
+			assertDegraded(t, dir, first.WebAddress, map[bool]degraded.Code{true: degraded.CodeStateDirUnusable, false: degraded.CodeStartFailed}[name == "."])
+			if light := <-d.lightStates; light != panel.LEDError {
+				t.Errorf("light: %v", light)
+			}
+			must(t, errors.Join(os.Symlink(away, away+".link"), os.Rename(away+".link", path))) // in one step
+			if now := s.waitUntilOperational(t); now.ID != id || !now.Claimed || now.WebAddress != first.WebAddress {
+				t.Errorf("afterwards: %+v", now)
+			}
+		})
+	}
+}
+
+// Rule: so it is with a start that fails when all is open, and with a box that ends.
+func TestServe_RetriesAfterPanicOrStop(t *testing.T) {
+	t.Parallel()
+	dir, _ := newUsedStateDir(t)
+	var calls atomic.Int32
+	s := serveInBackground(t, dir, func(c *Config) {
+		c.ListenSocket = func(dir string) (net.Listener, error) {
+			l, err := api.Listen(dir)
+			switch calls.Add(1) { // every other one is a stand-in's
+			case 1:
+				l.Close()
+				panic("a bad byte")
+			case 3:
+				l.Close()
+			}
+			return l, err
+		}
+	})
+	for _, want := range []degraded.Code{degraded.CodeStartFailed, "", degraded.CodeStoppedUnexpectedly, ""} {
+		select {
+		case got := <-s:
+			if got.DegradedReason.Code != want {
+				t.Fatalf("got %+v, want %q", got.DegradedReason, want)
+			}
+		case <-time.After(testTimeout):
+			t.Fatalf("no start, want %q", want)
+		}
+	}
+}
+
+type onTrialSystem struct{ update.System }
+
+func (onTrialSystem) OnTrial() (bool, error) { return true, nil }
+
+// Rule: no page stands in for a release on trial, nor for what its caller got wrong.
+func TestServe_ReturnsFatalErrors(t *testing.T) {
+	t.Parallel()
+	running, broken := startBox(t, t.TempDir()), t.TempDir()
+	must(t, os.WriteFile(filepath.Join(broken, statedir.ChunksDir), nil, 0o600))
+	for name, change := range map[string]func(*Config){
+		"on trial":              func(c *Config) { c.Dir, c.Update = broken, &update.Config{System: onTrialSystem{}} },
+		"a second process":      func(c *Config) { c.Dir = running.cfg.Dir },
+		"the port of the pages": func(c *Config) { c.HTTPAddr = running.Addr() },
+		"the same, and stuck":   func(c *Config) { c.Dir, c.HTTPAddr = broken, running.Addr() },
+		"the port for boxes":    func(c *Config) { c.P2PPort = running.host.Port() },
+		"the port for visitors": func(c *Config) { c.HTTPSAddr = running.Addr() },
+	} {
+		cfg := testConfig(t.TempDir())
+		change(&cfg)
+		ctx, cancel := context.WithCancel(t.Context())
+		if err := Serve(ctx, cfg, func(api.BoxInfo) error { cancel(); return nil }); err == nil {
+			t.Errorf("%s: it does not end", name)
+		}
+		cancel()
+	}
+}
+
+// Rule: a founding that was cut short can be done again, at once and after a restart.
+func TestCreateCircle_CanRetryAfterInterruption(t *testing.T) {
+	t.Parallel()
+	cancelledCtx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, restart := range []bool{false, true} {
+		b := startBox(t, t.TempDir())
+		b.node.Bootstrap(cancelledCtx, circlestate.CreateCircle{})
+		waitUntil(t, "a replica", func() bool { return b.node.ViewCircleState(func(circlestate.View) error { return nil }) == nil })
+		if restart {
+			b.stop(t)
+			b = startBox(t, b.cfg.Dir)
+		}
+		b.createCircle(t)
+	}
+}
+
+// Rule: on its own network, whose password only its keeper has, a box that is stuck can be given another Wi-Fi.
+func TestDegraded_AcceptsWifiSettingsOnHotspot(t *testing.T) {
+	cfg := testConfig(t.TempDir())
+	cfg.Wifi = &WifiConfig{}
+	must(t, cfg.validate())
+	a := newAppliance(cfg)
+	a.fallbackReason.Store(&degraded.Reason{Code: degraded.CodeStartFailed})
+	a.openFirstBoot()
+	handler := a.wifiControl.withCaptivePortal(a.gateNetworkHandler(nil), a.mayHaveKeeper)
+	for at, want := range map[string]int{"192.168.1.5": 503, hotspot.BoxIP: 200} {
+		for _, method := range []string{"GET", "POST"} {
+			ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(at), Port: 80})
+			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, method, "http://"+at+"/wifi", strings.NewReader("other="+at))
+			r.RemoteAddr = "192.168.1.20:4711"
+			r.Header.Set("Origin", "http://"+at)
+			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			if handler.ServeHTTP(w, r); w.Code != want {
+				t.Errorf("%s at %s: %d, want %d", method, at, w.Code, want)
+			}
+		}
+	}
+	if got := a.wifiControl.KnownNetworks(); !slices.Equal(got, []string{hotspot.BoxIP}) {
+		t.Errorf("it joins %q", got)
+	}
+}
+
+func TestPanel_ShowsReleaseTooOld(t *testing.T) {
+	d, cfg := &fakeDisplay{lightStates: make(chan panel.LEDState, 100)}, testConfig(t.TempDir())
+	cfg.Panel.Light, cfg.Update = fakeLight{d}, &update.Config{System: onTrialSystem{}}
+	a, err := Open(cfg)
+	must(t, err)
+	a.releaseTooOld = true
+	var wg sync.WaitGroup
+	wg.Go(func() { a.Run(t.Context()) })
+	t.Cleanup(wg.Wait)
+	waitUntil(t, "a light", func() bool { return len(d.lightStates) > 0 })
+	if s, _ := a.currentPanel(t.Context()); <-d.lightStates != panel.LEDError || !strings.Contains(s.StatusText, "needs an update") {
+		t.Errorf("no trouble, or the screen says %q", s.StatusText)
+	}
+}

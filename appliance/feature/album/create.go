@@ -1,0 +1,47 @@
+package album
+
+import (
+	"context"
+	"errors"
+
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// CreateOptions describes a new album.
+type CreateOptions struct {
+	Title string
+	// IsSharedFolder makes it a shared folder.
+	IsSharedFolder bool
+	// Members are those beside its maker.
+	Members []circlestate.Member
+	// IdempotencyKey tells this wish from the person's others: made twice, it is one album. Empty: it is another each time.
+	IdempotencyKey string
+}
+
+// CreateAlbum makes an album that a person owns; space.ErrBoxOutdated below joint.Level.
+func (s Albums) CreateAlbum(ctx context.Context, user ident.AccountID, opts CreateOptions) (Album, error) {
+	title, err := sharedspace.CleanTitle(opts.Title)
+	if err != nil {
+		return Album{}, err
+	}
+	id := sharedspace.NewSpaceID("album", user, opts.IdempotencyKey)
+	sp := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), Title: title, Owner: user, IsSharedFolder: opts.IsSharedFolder}
+	if a, err := s.FindByName(user, sp.Name); err == nil {
+		return a, nil
+	}
+	for _, m := range opts.Members {
+		if m.Permission != circlestate.PermissionNone && sp.PermissionOf(m.Account) == circlestate.PermissionNone {
+			sp.Members = append(sp.Members, m)
+		}
+	}
+	if len(sp.Members) > circlestate.MaxMembers {
+		return Album{}, space.ErrLimitExceeded
+	}
+	if err := s.CreateSpace(ctx, sp); err != nil && !errors.Is(err, space.ErrExists) {
+		return Album{}, err
+	}
+	return s.FindByName(user, sp.Name)
+}

@@ -1,0 +1,173 @@
+package album
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/manifest"
+)
+
+// reactionsDir is the folder at the top of an album that has its hearts and comments.
+const reactionsDir = ".about"
+
+func isReactionsPath(path string) bool {
+	top, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return strings.EqualFold(top, reactionsDir)
+}
+
+// HideReactions returns the store of an album without its hearts and comments.
+func HideReactions(store space.Store) space.Store { return filteredStore{store} }
+
+// filteredStore is an album in which the folder about is not there. Who asks for a page of a list gets a
+// full one, since a short one is taken for the last.
+type filteredStore struct{ space.Store }
+
+// Shard returns the album's ID, zero for a store that is none of a circle's.
+func (f filteredStore) Shard() ident.ShardID {
+	return space.New(space.Config{Store: f.Store}).Identity().Shard
+}
+
+// HasContentLocally implements space.LocalContentChecker.
+func (f filteredStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
+	h, ok := f.Store.(space.LocalContentChecker)
+	return ok && h.HasContentLocally(ctx, c)
+}
+
+// Stat implements space.Store.
+func (f filteredStore) Stat(ctx context.Context, path string) (catalog.Entry, error) {
+	if isReactionsPath(path) {
+		return catalog.Entry{}, catalog.ErrNotFound
+	}
+	return f.Store.Stat(ctx, path)
+}
+
+// List implements space.Store.
+func (f filteredStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
+	if isReactionsPath(path) {
+		return nil, catalog.ErrNotFound
+	}
+	list, err := f.Store.List(ctx, path, from, limit)
+	at := slices.IndexFunc(list, func(e catalog.Entry) bool { return path == "" && isReactionsPath(e.Name) })
+	if err != nil || at < 0 {
+		return list, err
+	}
+	if len(list) == limit {
+		next, err := f.Store.List(ctx, path, list[limit-1].Name, 1)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, next...)
+	}
+	return slices.Delete(list, at, at+1), nil
+}
+
+// LookupName implements space.Store.
+func (f filteredStore) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
+	switch {
+	case isReactionsPath(dir):
+		return nil, catalog.ErrNotFound
+	case dir == "" && isReactionsPath(name):
+		return nil, nil
+	}
+	return f.Store.LookupName(ctx, dir, name)
+}
+
+// Versions implements space.Store.
+func (f filteredStore) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
+	if isReactionsPath(path) {
+		return nil, catalog.ErrNotFound
+	}
+	return f.Store.Versions(ctx, path)
+}
+
+// ListTrash implements space.Store.
+func (f filteredStore) ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error) {
+	return filterTrash(ctx, f.Store, from, limit, func(r catalog.TrashEntry) bool { return !isReactionsPath(r.Path) })
+}
+
+// filterTrash returns up to limit of the removed things that are wanted.
+func filterTrash(ctx context.Context, s space.HistoryReader, from string, limit int, match func(catalog.TrashEntry) bool) (list []catalog.TrashEntry, _ error) {
+	for {
+		rows, err := s.ListTrash(ctx, from, pageSize)
+		for _, r := range rows {
+			if from = r.Cursor; match(r) && len(list) < limit {
+				list = append(list, r)
+			}
+		}
+		if err != nil || len(rows) < pageSize || len(list) == limit {
+			return list, err
+		}
+	}
+}
+
+// pageSize is how many rows are read at once.
+const pageSize = 1000
+
+func isReactionsResult(x catalog.SearchResult) bool { return isReactionsPath(x.Path) }
+
+// Search implements space.Store.
+func (f filteredStore) Search(ctx context.Context, text string, limit int) ([]catalog.SearchResult, bool, error) {
+	found, more, err := f.Store.Search(ctx, text, max(limit, pageSize))
+	found = slices.DeleteFunc(found, isReactionsResult)
+	return found[:min(len(found), limit)], more || len(found) > limit, err
+}
+
+// Find implements space.Store.
+func (f filteredStore) Find(ctx context.Context, path string, q catalog.Query, limit int) (list []catalog.SearchResult, more bool, err error) {
+	if isReactionsPath(path) {
+		return nil, false, catalog.ErrNotFound
+	}
+	for more = true; more && err == nil && len(list) < limit; {
+		var found []catalog.SearchResult
+		if found, more, err = f.Store.Find(ctx, path, q, max(limit, pageSize)); len(found) == 0 {
+			break
+		}
+		q = q.NextPage(found[len(found)-1].Entry)
+		list = append(list, slices.DeleteFunc(found, isReactionsResult)...)
+	}
+	return list[:min(len(list), limit)], more || len(list) > limit, err
+}
+
+// Locate implements space.Store.
+func (f filteredStore) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
+	found, err := f.Store.Locate(ctx, prefix)
+	if isReactionsResult(found) {
+		return catalog.SearchResult{}, catalog.ErrNotFound
+	}
+	return found, err
+}
+
+// Size implements space.Store.
+func (f filteredStore) Size(ctx context.Context, path string) (int64, error) {
+	if isReactionsPath(path) {
+		return 0, catalog.ErrNotFound
+	}
+	size, err := f.Store.Size(ctx, path)
+	if err != nil || path != "" {
+		return size, err
+	}
+	commentSize, err := f.commentBytes(ctx)
+	return max(size-commentSize, 0), err
+}
+
+// commentBytes returns the bytes of the comments.
+func (f filteredStore) commentBytes(ctx context.Context) (int64, error) {
+	size, err := f.Store.Size(ctx, reactionsDir)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return 0, nil
+	}
+	return size, err
+}
+
+// Write refuses the name about at any depth: what is brought back from a folder that is gone comes to the top.
+func (f filteredStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, insist int) (catalog.Outcome, int, error) {
+	if isReactionsPath(op.Name) || isReactionsPath(op.ToName) {
+		return catalog.Outcome{}, 0, catalog.ErrBadName
+	}
+	return f.Store.Write(ctx, author, op, insist)
+}

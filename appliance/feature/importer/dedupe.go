@@ -1,0 +1,129 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/files/space"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
+)
+
+// dedupeAndAssignPaths finds what the source has twice and what is here already, and gives the rest places.
+// Only files whose size another has, too, are read for that.
+func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
+	l.groupShots()
+	bySize := map[int64][]*mediaItem{}
+	for _, it := range l.items {
+		bySize[it.Size] = append(bySize[it.Size], it)
+	}
+	existingBySize, names := map[int64][]ExistingFile{}, newPathAllocator()
+	err := l.Store.WalkExisting(ctx, func(h ExistingFile) {
+		if names.markTaken(h.Path); bySize[h.Size] != nil && !l.isUnsortedSourceFile(h.Path) {
+			existingBySize[h.Size] = append(existingBySize[h.Size], h)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, it := range l.items { // in the order of the source, which disks like
+		if len(bySize[it.Size]) > 1 || existingBySize[it.Size] != nil {
+			if err := l.dropOnError(it, l.withReader(it, func(r *sourcefs.Reader) error { return it.computeFingerprint(ctx, r) })); err != nil {
+				return err
+			}
+			l.Scanned++
+			l.OnProgress(l.Stats)
+		}
+	}
+	l.mergeDuplicates()
+	if err := l.markExisting(ctx, existingBySize); err != nil {
+		return err
+	}
+	l.assignPaths(names)
+	return nil
+}
+
+var monthFolderPattern = regexp.MustCompile(`(?i)^` + PhotosDir + `/\d{4}/\d\d/[^/]*$`)
+
+// isUnsortedSourceFile reports whether a file of the store is one that is to be brought, and not yet in order.
+func (c Config) isUnsortedSourceFile(p string) bool {
+	return c.SourceIsStore && !monthFolderPattern.MatchString(p) && slices.ContainsFunc(c.Paths, func(name string) bool {
+		dir, err := space.Clean(name)
+		return err == nil && space.IsWithin(p, dir)
+	})
+}
+
+func (it *mediaItem) computeFingerprint(ctx context.Context, r *sourcefs.Reader) error {
+	c, err := manifest.Build(ctx, r.FullContent(), func(_ context.Context, b []byte) (chunk.Hash, error) { return chunk.Sum(b), nil })
+	it.fingerprint = c.Fingerprint()
+	return err
+}
+
+// mergeDuplicates keeps one of all items with the same bytes, with what is known of any.
+func (l *scanner) mergeDuplicates() {
+	l.removeDropped()
+	byFingerprint := map[manifest.Fingerprint]*mediaItem{}
+	for _, it := range l.items {
+		if it.fingerprint.Size == 0 {
+			continue
+		}
+		other := byFingerprint[it.fingerprint]
+		if other == nil {
+			byFingerprint[it.fingerprint] = it
+			continue
+		}
+		if isPreferredDuplicate(it, other) {
+			it, other = other, it
+		}
+		other.mergeDuplicate(it)
+		byFingerprint[it.fingerprint] = other
+		l.Duplicates++
+	}
+	l.removeDropped()
+}
+
+// isPreferredDuplicate reports whether a is rather kept than b: it has its film, or the plainer name.
+func isPreferredDuplicate(a, b *mediaItem) bool {
+	return cmp.Or(len(b.companions)-len(a.companions), len(a.destName)-len(b.destName), strings.Compare(a.Path, b.Path)) < 0
+}
+
+func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
+	duplicate.state = stateDropped
+	if it.takenAt.IsZero() || duplicate.isDateExternal && !it.isDateExternal && !duplicate.metadata.IsUploadTime {
+		it.takenAt, it.isDateExternal = duplicate.takenAt, !duplicate.takenAt.IsZero()
+	}
+	it.metadata.Favourite = it.metadata.Favourite || duplicate.metadata.Favourite
+	it.metadata.Caption, it.metadata.SidecarMissing = cmp.Or(it.metadata.Caption, duplicate.metadata.Caption), it.metadata.SidecarMissing && duplicate.metadata.SidecarMissing
+	albums := slices.Concat(it.metadata.Albums, duplicate.metadata.Albums)
+	slices.Sort(albums)
+	it.metadata.Albums = slices.Compact(albums)
+}
+
+// markExisting marks the items whose bytes the store has.
+func (l *scanner) markExisting(ctx context.Context, existingBySize map[int64][]ExistingFile) error {
+	byFingerprint := map[manifest.Fingerprint]ExistingFile{}
+	for _, list := range existingBySize {
+		for _, h := range list {
+			sum, err := l.Store.Fingerprint(ctx, h.Path)
+			if err != nil {
+				return err
+			}
+			if sum.Size > 0 && byFingerprint[sum].ImportID != l.Stats.ID {
+				byFingerprint[sum] = h
+			}
+		}
+	}
+	for _, it := range l.items {
+		if h, ok := byFingerprint[it.fingerprint]; ok {
+			if it.destPath, it.state = h.Path, stateExisting; h.ImportID == l.Stats.ID {
+				it.state = stateImported
+			}
+			it.existing, it.needsMetadata = &h, len(h.missingProps(it.metadataUpdate())) > 0
+		}
+	}
+	return nil
+}

@@ -1,0 +1,186 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/text/cases"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
+)
+
+// A moment is what a camera wrote at once: IMG_1.HEIC with IMG_1.MOV or IMG_1_HEIC.MOV,
+// PXL_1.MP.jpg with PXL_1.MP, a raw file with its JPEG. Its files share a stem, and a number.
+var nameSuffixPattern = regexp.MustCompile(`(?i)(_heic|_hevc|_jpg|\.mp)?\.[a-z0-9]{1,5}$`)
+
+// maxStemBytes leaves room in a name for a number and a tail, in bytes.
+const maxStemBytes = 230
+
+// splitStem returns the stem and the tail of a name that a box can keep.
+func splitStem(name string) (stem, suffix string) {
+	name = space.SanitizePath(name)
+	suffix = nameSuffixPattern.FindString(name)
+	stem = strings.TrimSuffix(name, suffix)
+	if len(stem) > maxStemBytes {
+		stem = strings.ToValidUTF8(stem[:maxStemBytes], "")
+	}
+	if strings.Trim(stem, ".") == "" {
+		stem = "_"
+	}
+	return stem, suffix
+}
+
+func foldCase(s string) string { return cases.Fold().String(s) }
+
+// groupShots finds the items of one moment. They may lie in different parts of an export.
+func (l *scanner) groupShots() {
+	sameStem := map[string][]*mediaItem{}
+	for _, it := range l.items {
+		stem, _ := splitStem(it.destName)
+		folder := it.Folder()
+		if !it.metadata.TakenAt.IsZero() { // unpacked parts differ further up
+			folder = path.Base(folder)
+		}
+		key := folder + "/" + foldCase(stem)
+		sameStem[key] = append(sameStem[key], it)
+	}
+	for _, all := range sameStem {
+		slices.SortStableFunc(all, compareDatePriority)
+		for len(all) > 1 {
+			all = formShot(all)
+		}
+	}
+}
+
+// compareDatePriority orders the files of a moment: first the one whose date counts.
+func compareDatePriority(a, b *mediaItem) int {
+	rank := func(it *mediaItem) (n int) {
+		if it.takenAt.IsZero() {
+			n = 2
+		}
+		if it.isVideo {
+			n++
+		}
+		return n
+	}
+	return rank(a) - rank(b)
+}
+
+// formShot makes a moment of the first item and those that fit it, and returns the others.
+func formShot(sameStem []*mediaItem) (others []*mediaItem) {
+	first, suffixes := sameStem[0], map[string]bool{}
+	var companions []*mediaItem
+	for _, it := range sameStem {
+		_, suffix := splitStem(it.destName)
+		if suffixes[foldCase(suffix)] || !it.takenAt.IsZero() && it.takenAt.Sub(first.takenAt).Abs() > maxZoneDifference {
+			others = append(others, it)
+			continue
+		}
+		suffixes[foldCase(suffix)], companions = true, append(companions, it)
+	}
+	for _, it := range companions {
+		if it.takenAt.IsZero() && !first.takenAt.IsZero() {
+			it.takenAt, it.isDateExternal = first.takenAt, true
+		}
+		if len(companions) > 1 {
+			it.companions = companions
+		}
+	}
+	return others
+}
+
+// shotItems returns the items of its moment that are in the plan, the leading one first.
+func (it *mediaItem) shotItems() []*mediaItem {
+	if it.companions == nil {
+		return []*mediaItem{it}
+	}
+	return slices.DeleteFunc(slices.Clone(it.companions), func(m *mediaItem) bool { return m.state == stateDropped })
+}
+
+// shotDate is when its moment is taken to have been: without a date, by the file's time.
+func (it *mediaItem) shotDate(zone *time.Location) time.Time {
+	if it.companions != nil {
+		it = it.companions[0]
+	}
+	if it.takenAt.IsZero() {
+		return photometa.WallClockAsUTC(it.ModTime.In(zone))
+	}
+	return it.takenAt
+}
+
+// pathAllocator are the paths that are taken, folded, and the same without their tails.
+type pathAllocator struct {
+	paths, stems map[string]bool
+	lastNumber   map[string]int // the highest number that a stem was given
+}
+
+func newPathAllocator() pathAllocator {
+	return pathAllocator{map[string]bool{}, map[string]bool{}, map[string]int{}}
+}
+
+func (p pathAllocator) markTaken(file string) {
+	file = foldCase(file)
+	p.paths[file], p.stems[strings.TrimSuffix(file, nameSuffixPattern.FindString(file))] = true, true
+}
+
+// assignPaths puts the items in order and gives each that waits its path.
+//
+// Invariant: a moment gets the first number that is free when its turn comes. So it gets the
+// same one again, whichever of the others have arrived meanwhile.
+func (l *scanner) assignPaths(names pathAllocator) {
+	slices.SortFunc(l.items, func(a, b *mediaItem) int {
+		return cmp.Or(b.shotDate(l.Zone).Compare(a.shotDate(l.Zone)), strings.Compare(a.Path, b.Path), cmp.Compare(a.Size, b.Size))
+	})
+	for _, it := range l.items {
+		if it.destPath != "" {
+			continue
+		}
+		shot := it.shotItems()
+		stem, ok := names.existingShotStem(shot)
+		if !ok {
+			baseStem, _ := splitStem(shot[0].destName)
+			day := it.shotDate(l.Zone)
+			stem = names.allocateStem(fmt.Sprintf("%s/%04d/%02d/%s", PhotosDir, day.Year(), day.Month(), baseStem))
+		}
+		for _, m := range shot {
+			if _, suffix := splitStem(m.destName); m.destPath == "" {
+				m.destPath = stem + suffix
+				names.markTaken(m.destPath)
+			}
+		}
+	}
+}
+
+// existingShotStem returns the path without its tail of a file of the moment that is here, if the others fit beside it.
+func (p pathAllocator) existingShotStem(shot []*mediaItem) (stem string, ok bool) {
+	at := slices.IndexFunc(shot, func(m *mediaItem) bool { return m.destPath != "" })
+	if at < 0 {
+		return "", false
+	}
+	stem = strings.TrimSuffix(shot[at].destPath, nameSuffixPattern.FindString(shot[at].destPath))
+	return stem, !slices.ContainsFunc(shot, func(m *mediaItem) bool {
+		_, suffix := splitStem(m.destName)
+		return m.destPath == "" && (p.paths[foldCase(stem+suffix)] || space.CheckName(path.Base(stem+suffix)) != nil)
+	})
+}
+
+// allocateStem returns the stem, or the first one numbered after it that nothing has.
+func (p pathAllocator) allocateStem(stem string) string {
+	key := foldCase(stem)
+	for n := p.lastNumber[key] + 1; ; n++ {
+		numberSuffix := ""
+		if n > 1 {
+			numberSuffix = fmt.Sprintf(" (%d)", n)
+		}
+		if !p.stems[key+numberSuffix] {
+			p.lastNumber[key] = n
+			return stem + numberSuffix
+		}
+	}
+}

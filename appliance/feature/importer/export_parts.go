@@ -1,0 +1,91 @@
+package importer
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var (
+	googlePartPattern = regexp.MustCompile(`(?i)^(takeout-\d{8}T\d{6}Z(?:-\d+)?)-(\d{3})(?: ?\(\d+\))?\.(?:zip|tgz)$`)
+	applePartPattern  = regexp.MustCompile(`(?i)^(.*) (?:Part|Teil) (\d{1,3}) (?:of|von) (\d{1,3})(?: ?\(\d+\))?\.zip$`)
+	// A film that is too large for a zip of a Takeout is a part by itself.
+	videoPartPattern = regexp.MustCompile(`(?i)-(\d{3})\.(?:mp4|mov|m4v|avi|mts|mkv)$`)
+)
+
+// maxListedMissingParts is how many missing parts are named.
+const maxListedMissingParts = 20
+
+// partTracker has the numbers of the parts of the exports in a source. The zero value has none.
+type partTracker struct {
+	exports    map[string]*exportPartSet
+	videoParts map[videoPartKey]bool
+	lastFile   string // the file that was seen last
+}
+
+type exportPartSet struct {
+	folder, numberFormat string
+	found                map[int]bool
+	minParts             int // at least
+}
+
+type videoPartKey struct {
+	folder     string
+	partNumber int
+}
+
+// observeFile takes note of a file if it is a part.
+func (n *partTracker) observeFile(file string) {
+	if file == n.lastFile {
+		return
+	}
+	if n.lastFile = file; n.exports == nil {
+		n.exports, n.videoParts = map[string]*exportPartSet{}, map[videoPartKey]bool{}
+	}
+	folder, name := path.Split(file)
+	if m := googlePartPattern.FindStringSubmatch(name); m != nil {
+		n.addPart(m[1], exportPartSet{folder: folder, numberFormat: "%03d"}, parsePartNumber(m[2]), 0)
+	} else if m := applePartPattern.FindStringSubmatch(name); m != nil {
+		n.addPart(m[1], exportPartSet{folder: folder, numberFormat: "%d"}, parsePartNumber(m[2]), parsePartNumber(m[3]))
+	} else if m := videoPartPattern.FindStringSubmatch(name); m != nil {
+		n.videoParts[videoPartKey{folder, parsePartNumber(m[1])}] = true
+	}
+}
+
+func parsePartNumber(digits string) int {
+	n, _ := strconv.Atoi(digits) // three at most
+	return n
+}
+
+func (n *partTracker) addPart(name string, first exportPartSet, part, total int) {
+	if n.exports[name] == nil {
+		first.found = map[int]bool{}
+		n.exports[name] = &first
+	}
+	e := n.exports[name]
+	e.found[part], e.minParts = true, max(e.minParts, part, total)
+}
+
+// missingParts returns how many parts are missing, and the numbers of the first.
+func (n *partTracker) missingParts() (count int, names string) {
+	var first []string
+	for _, name := range slices.Sorted(maps.Keys(n.exports)) {
+		e := n.exports[name]
+		for part := 1; part <= e.minParts; part++ {
+			if e.found[part] || n.videoParts[videoPartKey{e.folder, part}] {
+				continue
+			}
+			if count++; count <= maxListedMissingParts {
+				first = append(first, fmt.Sprintf(e.numberFormat, part))
+			}
+		}
+	}
+	if count > maxListedMissingParts {
+		first = append(first, "…")
+	}
+	return count, strings.Join(first, ", ")
+}

@@ -1,0 +1,126 @@
+package jobs
+
+import (
+	"context"
+	"io/fs"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/provision/ident"
+)
+
+type fakeDisk struct{ fstest.MapFS }
+
+func (fakeDisk) IsPluggedIn() bool { return true }
+func (fakeDisk) Close() error      { return nil }
+
+func diskWithPhotos(names ...string) *fakeDisk {
+	s := fakeDisk{fstest.MapFS{}}
+	for i, name := range names {
+		s.MapFS[name] = &fstest.MapFile{Data: importertest.FakeJPEG(i, 100, importertest.ZipModTime())}
+	}
+	return &s
+}
+
+// testEnv is a Porter that can be started again.
+type testEnv struct {
+	*Manager
+	t           *testing.T
+	pluggedDisk atomic.Pointer[fakeDisk]
+	freeBytes   atomic.Int64
+	shutdown    func()
+}
+
+// newTestEnv has looked at a stick with two photos.
+func newTestEnv(t *testing.T) *testEnv {
+	b := &testEnv{t: t}
+	b.freeBytes.Store(1 << 30)
+	b.pluggedDisk.Store(diskWithPhotos("a.jpg", "b.jpg"))
+	files := space.New(space.Config{Store: spacetest.New(t), Account: "anna", Usage: func(context.Context) (space.Usage, error) {
+		return space.Usage{Available: b.freeBytes.Load(), Known: true}, nil
+	}})
+	b.startManager(Config{
+		StateFile: filepath.Join(t.TempDir(), "imports"),
+		OpenSpace: func(context.Context, ident.AccountID, string) (*space.FS, error) { return files, nil },
+		OpenDisk: func(string) (Disk, error) {
+			if s := b.pluggedDisk.Load(); s != nil {
+				return s, nil
+			}
+			return nil, fs.ErrNotExist
+		},
+	})
+	t.Cleanup(func() { b.shutdown() })
+	b.StartScan(Request{Account: "anna", DiskID: "stick", Title: "stick"})
+	b.expectStage(StageAwaitingConfirmation, 0)
+	return b
+}
+
+func (b *testEnv) startManager(cfg Config) {
+	ctx, cancel := context.WithCancel(context.Background())
+	p := Open(cfg)
+	b.Manager, b.shutdown = p, func() { cancel(); synctest.Wait() }
+	go p.Run(ctx)
+}
+
+func (b *testEnv) expectStage(want Stage, imported int) Job {
+	b.t.Helper()
+	time.Sleep(time.Minute)
+	j, _ := b.JobForUser("anna")
+	if j.Stage != want || j.Stats.Imported != imported {
+		b.t.Fatalf("got %+v, want %s with %d", j, want, imported)
+	}
+	return j
+}
+
+func (b *testEnv) confirmJob() bool {
+	j, _ := b.JobForUser("anna")
+	return b.Confirm("anna", j.Stats.ID)
+}
+
+func TestManager_ResumesAfterRestartReplugAndFreedSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newTestEnv(t)
+		s := b.pluggedDisk.Swap(nil)
+		if b.Confirm("anna", "another") || !b.confirmJob() {
+			t.Fatal("a yes is not for what was looked at")
+		}
+		b.expectStage(StageDiskGone, 0)
+		if b.StartScan(Request{Account: "anna"}) {
+			t.Error("another took the place of one that is under way")
+		}
+		b.shutdown()
+		b.freeBytes.Store(0)
+		b.pluggedDisk.Store(s)
+		b.startManager(b.cfg)
+		b.expectStage(StageNoSpace, 0)
+		b.StopJob("anna")
+		b.freeBytes.Store(1 << 30)
+		b.expectStage(StageStopped, 0)
+		b.confirmJob()
+		j := b.expectStage(StageDone, 2)
+		b.StartUndo(j.Request, j.Stats.ID)
+		if undone := b.expectStage(StageUndone, 0); undone.UndoResult.Removed != 2 || j.ReportPath != "/Photos/Brought in from stick.txt" {
+			t.Errorf("got %+v after %+v", undone, j)
+		}
+	})
+}
+
+func TestManager_ChangedDiskNeedsNewConfirmation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newTestEnv(t)
+		b.pluggedDisk.Store(nil)
+		b.confirmJob()
+		b.expectStage(StageDiskGone, 0)
+		b.pluggedDisk.Store(diskWithPhotos("a.jpg", "b.jpg", "private.jpg"))
+		b.expectStage(StageAwaitingConfirmation, 0)
+		b.confirmJob()
+		b.expectStage(StageDone, 3)
+	})
+}

@@ -1,0 +1,237 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"time"
+
+	"redhen/appliance/feature/importer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
+)
+
+const (
+	// pollInterval is how often it is looked whether a job that waits can go on.
+	pollInterval = 5 * time.Second
+	// retryDelay is how long one rests that was in trouble.
+	retryDelay = 30 * time.Second
+	// planTTL is how long a plan that nobody works on is believed, and takes memory.
+	planTTL = time.Hour
+	// maxListedUnreadable is how many names of what could not be read a job has.
+	maxListedUnreadable = 10
+)
+
+// cachedPlan is the one plan that is in memory.
+type cachedPlan struct {
+	*importer.Plan
+	owner     *scheduledJob
+	expiresAt time.Time
+}
+
+// Run does the jobs until ctx ends; it returns nil.
+func (p *Manager) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		if time.Now().After(p.planCache.expiresAt) {
+			p.planCache = cachedPlan{}
+		}
+		p.mu.Lock()
+		jobs := slices.Clone(p.jobs)
+		p.mu.Unlock()
+		var poll <-chan time.Time
+		for _, j := range jobs {
+			if p.runIfDue(ctx, j) || p.planCache.Plan != nil {
+				poll = time.After(pollInterval)
+			}
+		}
+		select {
+		case <-ctx.Done():
+		case <-p.wake:
+		case <-poll:
+		}
+	}
+	return nil
+}
+
+// runIfDue works on a job if it is due, and reports whether it was busy.
+func (p *Manager) runIfDue(runCtx context.Context, j *scheduledJob) bool {
+	ctx, stop := context.WithCancel(runCtx)
+	defer stop()
+	p.mu.Lock()
+	w := attempt{Manager: p, job: j, initial: j.Job, requiredBytes: j.requiredBytes}
+	due := j.Stage.IsActive() && slices.Contains(p.jobs, j) && !time.Now().Before(j.retryAt)
+	if due {
+		p.active, p.cancelActive = j, stop
+	}
+	p.mu.Unlock()
+	if !due {
+		return w.initial.Stage.IsActive()
+	}
+	stage, err := w.execute(runCtx, ctx)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.active, j.Comparing, j.TimeRemaining = nil, false, 0
+	if ctx.Err() == nil {
+		p.recordOutcome(j, stage, err)
+		j.requiredBytes = w.requiredBytes
+	}
+	if runCtx.Err() == nil && (j.Stage != w.initial.Stage || j.Stats != w.initial.Stats) {
+		p.saveState()
+	}
+	return true
+}
+
+// recordOutcome notes how the work on a job ended; the caller holds mu.
+func (p *Manager) recordOutcome(j *scheduledJob, stage Stage, err error) {
+	before := j.Err
+	switch j.Err = err; {
+	case err == nil:
+		j.Stage = stage
+		return
+	case j.Stage == StageScanning:
+		j.Stage = StageScanFailed
+	case j.Stage == StageUndoing:
+	case errors.Is(err, importer.ErrSourceGone):
+		j.Stage = StageDiskGone
+		return
+	case errors.Is(err, space.ErrFull):
+		j.Stage = StageNoSpace
+	default:
+		j.Stage = StagePaused
+	}
+	if j.retryAt = time.Now().Add(retryDelay); before == nil {
+		p.cfg.Logger.Info("import does not go on", "stage", j.Stage, "err", err)
+	}
+}
+
+// attempt is one turn of a job.
+type attempt struct {
+	*Manager
+	job           *scheduledJob
+	initial       Job
+	requiredBytes int64
+	files         *space.FS
+}
+
+func (w *attempt) updateProgress(fn func(*Job)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	fn(&w.job.Job)
+}
+
+// execute returns the stage that follows. ctx ends when the job is stopped, life when the box is.
+func (w *attempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
+	if w.files, err = w.cfg.OpenSpace(ctx, w.initial.Account, w.initial.Space); err != nil {
+		return "", err
+	}
+	store := importer.NewSpaceStore(w.files)
+	if w.initial.Stage == StageUndoing {
+		onProgress := func(u importer.UndoResult) { w.updateProgress(func(j *Job) { j.UndoResult = u }) }
+		done, err := store.Undo(ctx, w.initial.Stats.ID, onProgress)
+		onProgress(done)
+		return StageUndone, err
+	}
+	if w.initial.Stage == StageNoSpace {
+		if freeBytes, err := store.FreeSpace(ctx); err != nil || freeBytes < w.requiredBytes {
+			return "", cmp.Or(err, space.ErrFull)
+		}
+	}
+	cfg, closeSource, err := w.openSource(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer closeSource()
+	cfg.Store, cfg.Zone, cfg.ID = store, w.cfg.Now().Location(), w.initial.Stats.ID
+	plan, err := w.loadOrScanPlan(ctx, cfg)
+	// A yes is for what a disk had: one that comes back with other photos is asked about again.
+	if err != nil || w.initial.Stage == StageScanning || w.initial.DiskID != "" && plan.ContentID != w.initial.ContentID {
+		return StageAwaitingConfirmation, err
+	}
+	return StageDone, w.copyAndReport(runCtx, ctx, plan, cfg)
+}
+
+func (w *attempt) openSource(ctx context.Context) (cfg importer.Config, done func(), err error) {
+	if w.initial.DiskID == "" {
+		return importer.Config{Source: importer.NewSpaceSource(ctx, w.files), Paths: w.initial.Paths, SourceIsStore: true}, func() {}, nil
+	}
+	disk, err := w.cfg.OpenDisk(w.initial.DiskID)
+	if errors.Is(err, fs.ErrNotExist) {
+		w.dropCachedPlan() // it may come back with other files
+		return cfg, nil, importer.ErrSourceGone
+	}
+	if err != nil {
+		return cfg, nil, errors.Join(ErrDiskUnreadable, err)
+	}
+	return importer.Config{Source: disk, IsSourcePresent: disk.IsPluggedIn}, func() {
+		if err := disk.Close(); err != nil {
+			w.cfg.Logger.Warn("disk of an import", "err", err)
+		}
+	}, nil
+}
+
+func (w *attempt) dropCachedPlan() {
+	if w.planCache.owner == w.job {
+		w.planCache = cachedPlan{}
+	}
+}
+
+// loadOrScanPlan returns the job's plan, and makes it unless it is in memory.
+func (w *attempt) loadOrScanPlan(ctx context.Context, cfg importer.Config) (*importer.Plan, error) {
+	if w.planCache.owner == w.job {
+		return w.planCache.Plan, nil
+	}
+	w.planCache = cachedPlan{}
+	cfg.OnProgress = func(t importer.Stats) {
+		w.updateProgress(func(j *Job) { j.Comparing, j.Stats.Scanned = true, t.Scanned })
+	}
+	plan, err := importer.Scan(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	zips := map[string]string{}
+	for _, zip := range plan.ZipPaths {
+		if !cfg.SourceIsStore {
+			break
+		}
+		if info, err := w.files.Stat(ctx, zip); err == nil {
+			zips[info.Path] = info.ETag()
+		}
+	}
+	w.planCache = cachedPlan{plan, w.job, time.Now().Add(planTTL)}
+	w.updateProgress(func(j *Job) {
+		j.Comparing, j.Stats, j.ContentID, j.UnreadableFiles, j.ZipETags = false, plan.Stats, plan.ContentID, firstUnreadable(plan), zips
+	})
+	return plan, nil
+}
+
+func firstUnreadable(plan *importer.Plan) []importer.SkippedFile {
+	return slices.Clone(plan.UnreadableFiles[:min(len(plan.UnreadableFiles), maxListedUnreadable)])
+}
+
+// copyAndReport copies, and writes the report however that ends: by it an import is found to be undone.
+func (w *attempt) copyAndReport(runCtx, ctx context.Context, plan *importer.Plan, cfg importer.Config) error {
+	first, start := plan.Stats, time.Now()
+	cfg.OnProgress = func(t importer.Stats) {
+		remaining, _ := t.EstimateRemaining(first, time.Since(start))
+		w.updateProgress(func(j *Job) {
+			if j.Stats, j.TimeRemaining = t, remaining; j.Stage != StageStopped && t.Imported > first.Imported {
+				j.Stage, j.Err = StageCopying, nil
+			}
+		})
+	}
+	err := plan.Copy(ctx, cfg)
+	w.requiredBytes, w.planCache.expiresAt = plan.RequiredSpace(), time.Now().Add(planTTL)
+	if err == nil || errors.Is(err, importer.ErrSourceGone) || ctx.Err() != nil {
+		w.dropCachedPlan()
+	}
+	if err != nil && plan.Imported == first.Imported {
+		return err
+	}
+	report, reportErr := plan.SaveReport(runCtx, cfg.Store, cmp.Or(i18n.ForLanguage(w.initial.Lang), i18n.English()), w.initial.Title)
+	w.updateProgress(func(j *Job) {
+		j.Stats, j.UnreadableFiles, j.ReportPath = plan.Stats, firstUnreadable(plan), cmp.Or(report, j.ReportPath)
+	})
+	return cmp.Or(err, reportErr)
+}

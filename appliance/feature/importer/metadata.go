@@ -1,0 +1,82 @@
+package importer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
+)
+
+func existingFileFromInfo(i space.Info) ExistingFile {
+	_, hasDateInName := photometa.DateFromName(i.Name)
+	h := ExistingFile{
+		Path: i.Path, Size: i.Size, HasDate: hasDateInName || len(i.Props[photometa.TakenAtProp]) > 0, HasCaption: len(i.Props[CaptionProp]) > 0,
+		Starred: len(i.Props[favouriteProp])+len(i.Props[ImportedStarProp]) > 0,
+	}
+	h.ImportID, _ = parseImportMarker(i)
+	if json.Unmarshal(i.Props[AlbumsProp], &h.Albums) != nil {
+		h.Albums = nil
+	}
+	return h
+}
+
+// missingProps returns the properties that a tells of and h has not.
+func (h ExistingFile) missingProps(a IncomingFile) map[string][]byte {
+	props := map[string][]byte{}
+	if !a.TakenAt.IsZero() && !h.HasDate {
+		props[photometa.TakenAtProp] = photometa.FormatTakenAt(a.TakenAt)
+	}
+	if a.Favourite && !h.Starred {
+		props[favouriteProp], props[ImportedStarProp] = []byte(favouriteValue), []byte("1")
+	}
+	if a.Caption != "" && !h.HasCaption {
+		props[CaptionProp] = []byte(a.Caption)
+	}
+	albums := slices.Clone(h.Albums)
+	for _, title := range a.Albums {
+		if len(albums) < maxAlbums && !slices.Contains(albums, title) {
+			albums = append(albums, title)
+		}
+	}
+	if len(albums) > len(h.Albums) {
+		props[AlbumsProp], _ = json.Marshal(albums) // texts always can be
+	}
+	return props
+}
+
+// metadataUpdate is what an item that is here may get: a date only if it has none of its own.
+func (it *mediaItem) metadataUpdate() IncomingFile {
+	a := it.sidecarMetadata()
+	if it.hasOwnDate {
+		a.TakenAt = time.Time{}
+	}
+	return a
+}
+
+func (c *copier) updateMetadata(ctx context.Context, it *mediaItem) error {
+	if err := c.Store.AddMissingMetadata(ctx, it.metadataUpdate()); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	it.needsMetadata, c.MetadataPending, c.MetadataUpdated = false, c.MetadataPending-1, c.MetadataUpdated+1
+	c.OnProgress(c.Stats)
+	return nil
+}
+
+// AddMissingMetadata gives the file at a.Path what it lacks of date, star, albums and caption, and no mark of
+// an import. One that is gone, or has another size, is passed over.
+func (f *SpaceStore) AddMissingMetadata(ctx context.Context, a IncomingFile) error {
+	i, err := f.fs.Stat(ctx, a.Path)
+	if props := existingFileFromInfo(i).missingProps(a); err == nil && !i.IsDir && i.Size == a.Size && len(props) > 0 {
+		_, err = f.fs.SetProps(ctx, i.Path, props, space.WriteOptions{})
+	}
+	if errors.Is(err, space.ErrNotFound) {
+		return nil
+	}
+	return err
+}

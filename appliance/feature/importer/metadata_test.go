@@ -1,0 +1,111 @@
+package importer
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/feature/importer/sidecar"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/nextcloud/search"
+	"redhen/appliance/i18n"
+	"redhen/appliance/media/photometa"
+)
+
+const takeoutPrefix, yearFolder = "takeout-20260304T120000Z-", "Takeout/Google Photos/Photos from 2014/"
+
+func assertContains(t *testing.T, got string, all ...string) {
+	t.Helper()
+	for _, want := range all {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is not said in:\n%s", want, got)
+		}
+	}
+}
+
+func TestImport_ReportsMissingPartAndAddsItsMetadataLater(t *testing.T) {
+	h, tr := newTestEnv(t), i18n.English()
+	zips := map[string][]byte{takeoutPrefix + "002.zip": importertest.Zip(map[string][]byte{
+		yearFolder + "a.jpg": fakePhoto(1, time.Time{}), yearFolder + "set.jpg": fakePhoto(2, time.Time{}), yearFolder + "own.jpg": fakePhoto(3, julyDay(3)),
+	})}
+	first := h.runImport(h.configWithFiles(zips))
+	for _, got := range []string{strings.Join(first.PreviewMessages(tr), " "), h.readAllFiles()[reportPath].Bytes} {
+		assertContains(t, got, "Part 001 of the export is missing.", "3 lack the note", "2 do not say when")
+	}
+	assertContains(t, first.EraseAdvice(tr, true), "Erase nothing")
+	const a, set, own = "/Photos/2026/03/a.jpg", "/Photos/2026/03/set.jpg", "/Photos/2014/07/own.jpg"
+	_, err := h.fs.SetProps(t.Context(), set, map[string][]byte{photometa.TakenAtProp: photometa.FormatTakenAt(julyDay(20))}, space.WriteOptions{})
+	h.must(err)
+
+	zips[takeoutPrefix+"001.zip"] = importertest.Zip(map[string][]byte{
+		yearFolder + "a.jpg.json": importertest.TakeoutSidecar("a.jpg", julyDay(1), "favorited", true), yearFolder + "set.jpg.json": importertest.TakeoutSidecar("set.jpg", julyDay(2)),
+		yearFolder + "own.jpg.json": importertest.TakeoutSidecar("own.jpg", julyDay(13)), yearFolder + "new.jpg": fakePhoto(4, julyDay(4)), yearFolder + "new.jpg.json": importertest.TakeoutSidecar("new.jpg", julyDay(4)),
+		"Takeout/Google Photos/Sea/a.jpg": fakePhoto(1, time.Time{}), "Takeout/Google Photos/Sea/a.jpg.json": importertest.TakeoutSidecar("a.jpg", julyDay(1)),
+		"Takeout/Google Photos/Sea/metadata.json": []byte(`{"title":"Sea"}`),
+	})
+	second := h.runImport(h.configWithFiles(zips))
+	if second.IsExportIncomplete() || second.Existing != 3 || second.MetadataUpdated != 1 || second.HasWork() {
+		t.Errorf("%+v", second.Stats)
+	}
+	_, err = h.Undo(t.Context(), second.ID, nil)
+	h.must(err)
+	h.assertPaths(own, a, set)
+	all := h.readAllFiles()
+	for at, want := range map[string][]byte{a: photometa.FormatTakenAt(julyDay(1)), set: photometa.FormatTakenAt(julyDay(20)), own: nil} {
+		if got := all[at].Info.Props[photometa.TakenAtProp]; string(got) != string(want) {
+			t.Errorf("%s has the date %q, want %q", at, got, want)
+		}
+	}
+	if i := all[a].Info; !search.IsFavourite(i) || string(i.Props[AlbumsProp]) != `["Sea"]` {
+		t.Errorf("it has %q", i.Props)
+	}
+	_, err = h.fs.SetProps(t.Context(), a, map[string][]byte{favouriteProp: nil}, space.WriteOptions{})
+	h.must(err)
+	if h.runImport(h.configWithFiles(zips)); search.IsFavourite(h.readAllFiles()[a].Info) {
+		t.Error("a star that was taken away came back")
+	}
+}
+
+func TestImport_DetectsMissingLastPartFromSidecars(t *testing.T) {
+	zips, _ := importertest.Takeout(9, 100)
+	delete(zips, takeoutPrefix+"003.zip")
+	h := newTestEnv(t)
+	if p := h.runImport(h.configWithFiles(zips)); p.MissingParts != 0 || p.MissingSidecars != 3 || p.OrphanSidecars != 3 {
+		t.Errorf("%+v", p.Stats)
+	}
+	assertContains(t, h.readAllFiles()[reportPath].Bytes, "may be missing")
+}
+
+func TestPartTracker_FindsMissingParts(t *testing.T) {
+	for want, files := range map[string][]string{
+		"001, 003": {takeoutPrefix + "002.zip", "b/" + takeoutPrefix + "004 (1).zip"},
+		"1, 3":     {"iCloud Photos Part 2 of 3.zip"},
+		"":         {takeoutPrefix + "001.zip", "VID_1-002.mp4", takeoutPrefix + "003.zip", takeoutPrefix + "3-001.zip", "Rome-007.zip"},
+	} {
+		var n partTracker
+		for _, f := range files {
+			n.observeFile(f)
+		}
+		if _, got := n.missingParts(); got != want {
+			t.Errorf("%q: %q, want %q", files, got, want)
+		}
+	}
+}
+
+func TestImport_KeepsCaptionsAndIgnoresTakeoutIndexFiles(t *testing.T) {
+	h := newTestEnv(t)
+	p := h.runImport(h.configWithFiles(map[string][]byte{takeoutPrefix + "001.zip": importertest.Zip(map[string][]byte{
+		yearFolder + "a.jpg": fakePhoto(1, julyDay(1)), yearFolder + "a.jpg.json": importertest.TakeoutSidecar("a.jpg", julyDay(1), "description", "x"+strings.Repeat("ü", sidecar.MaxCaptionBytes)),
+		yearFolder + "metadata.json": []byte(`{"title":"Photos from 2014"}`), "Takeout/Google Photos/print-subscriptions.json": []byte(`[]`),
+		"Takeout/Google Photos/user-generated-memory-titles.json": []byte(`{"title":[]}`), "Takeout/archive_browser.html": []byte("<html>"),
+		"Takeout/Drive/metadata.json": []byte(`{"mine":1}`),
+	})}))
+	if props := h.readAllFiles()["/Photos/2014/07/a.jpg"].Info.Props; string(props[CaptionProp]) != "x"+strings.Repeat("ü", sidecar.MaxCaptionBytes/2-1) || props[AlbumsProp] != nil {
+		t.Errorf("it has %q", props)
+	}
+	if p.Skipped != 1 || !strings.Contains(p.SkippedFiles[0].Path, "Drive") || p.IsExportIncomplete() {
+		t.Errorf("left: %v; %+v", p.SkippedFiles, p.Stats)
+	}
+	assertContains(t, h.readAllFiles()[reportPath].Bytes, "A caption stands below its photo")
+}

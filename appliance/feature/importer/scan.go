@@ -1,0 +1,332 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/importer/sidecar"
+	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/media/filetype"
+	"redhen/appliance/media/photometa"
+	"redhen/raftnode/storage/manifest"
+)
+
+// Plan is what Look found, and what is left to do. It is for one caller at a time.
+type Plan struct {
+	Stats
+	// Unread and Left name the first MaxListedFiles of what the Tally counts.
+	UnreadableFiles, SkippedFiles []SkippedFile
+	// ContentID follows from the names and sizes of the photos in the source.
+	ContentID ID
+	// ZipPaths are those in the source that have photos, and the parts of a Takeout that have their notes.
+	ZipPaths []string
+
+	items         []*mediaItem // the newest first
+	requiredBytes int64        // the size of the file for which there was no room
+}
+
+// MaxListedFiles bounds each list of names.
+const MaxListedFiles = 10_000
+
+// mediaItem is one photo or film of the source.
+type mediaItem struct {
+	sourcefs.File
+	destName          string // that it is to have
+	isVideo           bool
+	takenAt           time.Time // the clock on the wall, as UTC; zero: not known
+	isDateExternal    bool      // neither bytes nor name tell when
+	hasOwnDate        bool      // they tell a date, if not the one that counts
+	isDateBeyondLimit bool      // its date may stand further in than was looked
+	metadata          sidecar.Metadata
+
+	fingerprint   manifest.Fingerprint // zero where its size is enough to tell it from all others
+	companions    []*mediaItem         // of its moment, itself among them; nil when it is alone
+	destPath      string               // where it is, or is to be
+	state         itemState
+	existing      *ExistingFile // what is known of it where it is here
+	needsMetadata bool          // it is here, and lacks something that its note has
+}
+
+type itemState uint8
+
+const (
+	statePending itemState = iota
+	stateExisting
+	stateImported
+	stateDropped
+)
+
+// maxDateSearchBytes is how much of a packed file is unpacked for its date, unless no note has one.
+const maxDateSearchBytes = 16 << 20
+
+// Scan goes through a source and says what would happen. It fails only if the Store does, the
+// source is gone, or with ErrTooManyPhotos: what cannot be read is named in the plan.
+func Scan(ctx context.Context, cfg Config) (*Plan, error) {
+	cfg.applyDefaults()
+	l := &scanner{Config: cfg, Plan: &Plan{}}
+	for _, step := range []func(context.Context) error{l.walkSource, l.applySidecars, l.dedupeAndAssignPaths} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
+	}
+	l.computeStats()
+	if err := l.computeShortfall(ctx, cfg); err != nil {
+		return nil, err
+	}
+	cfg.OnProgress(l.Stats)
+	return l.Plan, nil
+}
+
+type scanner struct {
+	Config
+	*Plan
+	sidecars    sidecar.Index
+	exportParts partTracker
+}
+
+func (l *scanner) walkSource(ctx context.Context) error {
+	if err := sourcefs.Walk(ctx, l.Source, l.Paths, sourcefs.Visitor{OnFile: l.scanFile, OnSkip: l.onSkipped}); err != nil {
+		return err
+	}
+	l.MissingParts, l.MissingPartNumbers = l.exportParts.missingParts()
+	sum := sha256.New()
+	for _, it := range l.items {
+		fmt.Fprintf(sum, "%q %d\n", it.Name(), it.Size)
+	}
+	l.ContentID = ID(hex.EncodeToString(sum.Sum(nil)[:8]))
+	l.Stats.ID = cmp.Or(l.Config.ID, l.ContentID)
+	return nil
+}
+
+func (l *scanner) onSkipped(name string, reason error) error {
+	l.exportParts.observeFile(name) // a damaged part is not a missing one
+	return l.recordSkipped(l.Config, name, reason)
+}
+
+// scanFile looks into a file as far as its name makes that worth it.
+func (l *scanner) scanFile(f sourcefs.File, open func() (*sourcefs.Reader, error)) error {
+	l.Scanned++
+	l.OnProgress(l.Stats)
+	l.exportParts.observeFile(cmp.Or(f.ZipPath(), f.Path))
+	class, sure := classifyByName(f.Name())
+	isSidecar := sidecar.HasSidecarExtension(f.Name()) && f.Size <= sidecar.MaxFileSize
+	switch {
+	case sidecar.IsTakeoutIndexPage(f.Path):
+		return nil
+	case class == filetype.Other && (sure && !isSidecar || f.Size == 0):
+		return l.onSkipped(f.Path, errNotMedia)
+	case f.Size == 0:
+		return l.onSkipped(f.Path, errEmptyFile)
+	case len(l.items) >= MaxPhotos:
+		return ErrTooManyPhotos
+	}
+	r, err := open()
+	if err != nil {
+		return l.onSkipped(f.Path, err)
+	}
+	defer r.Close()
+	if isSidecar {
+		err = l.readSidecar(f, r)
+	} else {
+		err = l.scanMedia(f, r, class)
+	}
+	if err != nil {
+		return l.onSkipped(f.Path, err)
+	}
+	if zip := f.ZipPath(); zip != "" && (!isSidecar || googlePartPattern.MatchString(path.Base(zip))) && (len(l.ZipPaths) == 0 || l.ZipPaths[len(l.ZipPaths)-1] != zip) {
+		l.ZipPaths = append(l.ZipPaths, zip)
+	}
+	return nil
+}
+
+func (l *scanner) readSidecar(f sourcefs.File, r *sourcefs.Reader) error {
+	content, err := io.ReadAll(r.FullContent())
+	if err == nil && !l.sidecars.AddFile(f.Path, content) {
+		return errNotMedia
+	}
+	return err
+}
+
+func (l *scanner) scanMedia(f sourcefs.File, r *sourcefs.Reader, class filetype.Category) error {
+	it := &mediaItem{File: f, destName: f.Name()}
+	if class == filetype.Other {
+		head := make([]byte, filetype.SniffLen)
+		n, _ := r.ReadAt(head, 0)
+		detected := filetype.Detect(it.destName, head[:n])
+		if class, _ = classifyByName(detected.Extension); class == filetype.Other {
+			return cmp.Or(r.Err(), errNotMedia)
+		}
+		it.destName = detected.NameWithExtension(it.destName)
+	}
+	it.isVideo, r.DecompressLimit = class == filetype.Video, maxDateSearchBytes
+	if err := l.readDate(it, r); err != nil {
+		return err
+	}
+	l.items = append(l.items, it)
+	return nil
+}
+
+// readDate asks the bytes and the name.
+func (l *scanner) readDate(it *mediaItem, r *sourcefs.Reader) error {
+	facts := photometa.ReadMetadata(it.destName, r, it.Size)
+	if it.takenAt = facts.TakenAt; facts.IsUTC {
+		it.takenAt = photometa.WallClockAsUTC(facts.TakenAt.In(l.Zone))
+	}
+	if it.isDateBeyondLimit = errors.Is(r.Err(), sourcefs.ErrDecompressLimit); it.isDateBeyondLimit {
+		return nil
+	}
+	return r.Err()
+}
+
+// classifyByName goes by the name; it is not sure where the name has no ending that tells.
+func classifyByName(name string) (class filetype.Category, sure bool) {
+	ext := strings.ToLower(path.Ext(name))
+	switch ext {
+	case ".cr3", ".crw", ".orf", ".rw2", ".raf", ".pef", ".srw", ".nrw", ".sr2", ".x3f", ".raw", ".hif", ".mpo":
+		return filetype.Image, true
+	case ".m2ts", ".3g2", ".flv", ".vob", ".dv", ".asf", ".mp":
+		return filetype.Video, true
+	case ".ico":
+		return filetype.Other, true
+	}
+	k, known := filetype.FromName(name)
+	if k.Category == filetype.Image || k.Category == filetype.Video {
+		return k.Category, true
+	}
+	return filetype.Other, known || len(ext) > 1 && len(ext) <= 5 && !strings.ContainsAny(ext[1:2], "0123456789 ")
+}
+
+// applySidecars gives each item what the export says of it.
+func (l *scanner) applySidecars(ctx context.Context) error {
+	for _, it := range l.items {
+		it.metadata = l.sidecars.Lookup(it.Path)
+		var err error
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case it.metadata.Trashed:
+			err = errTrashed
+		case it.isDateBeyondLimit && it.metadata.TakenAt.IsZero():
+			err = l.withReader(it, func(r *sourcefs.Reader) error { return l.readDate(it, r) })
+		}
+		if err := l.dropOnError(it, err); err != nil {
+			return err
+		}
+		it.hasOwnDate = !it.takenAt.IsZero()
+		it.applySidecarDate(l.Zone)
+	}
+	if l.Unreadable == 0 { // else their photos may be among those
+		l.OrphanSidecars = l.sidecars.CountUnmatched()
+	}
+	l.sidecars = sidecar.Index{}
+	l.removeDropped()
+	return nil
+}
+
+// dropOnError takes an item out of the plan if there is a reason.
+func (l *scanner) dropOnError(it *mediaItem, reason error) error {
+	if reason == nil {
+		return nil
+	}
+	it.state = stateDropped
+	return l.onSkipped(it.Path, reason)
+}
+
+func (l *scanner) removeDropped() {
+	l.items = slices.DeleteFunc(l.items, func(it *mediaItem) bool { return it.state == stateDropped })
+}
+
+// maxZoneDifference is more than the clocks of two places differ by.
+const maxZoneDifference = 27 * time.Hour
+
+// applySidecarDate takes the note's date where the photo has none, or somebody has set another. Else the
+// photo's own is better: it knows the clock on the wall.
+func (it *mediaItem) applySidecarDate(zone *time.Location) {
+	if it.metadata.TakenAt.IsZero() {
+		return
+	}
+	sidecarDate := photometa.WallClockAsUTC(it.metadata.TakenAt.In(zone))
+	if it.takenAt.IsZero() || !it.metadata.IsUploadTime && sidecarDate.Sub(it.takenAt).Abs() > maxZoneDifference {
+		it.takenAt, it.isDateExternal = sidecarDate, true
+	}
+}
+
+// withReader opens an item for fn.
+func (c Config) withReader(it *mediaItem, fn func(*sourcefs.Reader) error) error {
+	r, err := sourcefs.Open(c.Source, it.File)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return fn(r)
+}
+
+// computeStats fills the tally.
+func (p *Plan) computeStats() {
+	for _, it := range p.items {
+		if p.TotalBytes += it.Size; it.isVideo {
+			p.Videos++
+		} else {
+			p.Photos++
+		}
+		if year := it.takenAt.Year(); !it.takenAt.IsZero() {
+			p.FirstYear, p.LastYear = min(cmp.Or(p.FirstYear, year), year), max(p.LastYear, year)
+		}
+		p.countMetadata(it)
+		switch it.state {
+		case stateExisting:
+			p.Existing++
+		case stateImported:
+			p.Imported, p.ImportedBytes = p.Imported+1, p.ImportedBytes+it.Size
+		default:
+			p.Pending, p.PendingBytes = p.Pending+1, p.PendingBytes+it.Size
+		}
+	}
+}
+
+func (p *Plan) countMetadata(it *mediaItem) {
+	if it.isUndated() {
+		p.Undated++
+	}
+	if it.needsMetadata {
+		p.MetadataPending++
+	}
+	if it.metadata.SidecarMissing {
+		p.MissingSidecars++
+	}
+	if len(it.metadata.Albums) > 0 || it.metadata.Caption != "" {
+		p.WithAlbumOrCaption++
+	}
+}
+
+func (it *mediaItem) isUndated() bool {
+	return it.takenAt.IsZero() && (it.existing == nil || !it.existing.HasDate)
+}
+
+// computeShortfall finds out how much room is lacking.
+func (p *Plan) computeShortfall(ctx context.Context, cfg Config) error {
+	freeBytes, err := cfg.Store.FreeSpace(ctx)
+	if err != nil {
+		return err
+	}
+	var need int64
+	for _, it := range p.items {
+		if it.state == statePending && !cfg.isContentStored(it) {
+			need += it.Size
+		}
+	}
+	p.ShortfallBytes = max(0, need-freeBytes)
+	return nil
+}
+
+// isContentStored reports whether the store has the bytes of an item as those of another file.
+func (c Config) isContentStored(it *mediaItem) bool { return c.SourceIsStore && it.ZipPath() == "" }

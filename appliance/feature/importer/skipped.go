@@ -1,0 +1,60 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/files/space"
+)
+
+// recordSkipped notes what is not brought in. It returns an error where that is not the file's fault.
+func (p *Plan) recordSkipped(cfg Config, name string, cause error) error {
+	if errors.Is(cause, context.Canceled) {
+		return cause
+	}
+	key, intentional := skipReason(cause)
+	count, names := &p.Unreadable, &p.UnreadableFiles
+	if intentional {
+		count, names = &p.Skipped, &p.SkippedFiles
+	} else if !cfg.IsSourcePresent() {
+		return ErrSourceGone
+	}
+	if *count++; len(*names) < MaxListedFiles {
+		*names = append(*names, SkippedFile{name, key})
+	}
+	return nil
+}
+
+// skipReason returns the key of the words for an error, and whether the file is left on purpose.
+func skipReason(err error) (key string, intentional bool) {
+	for _, r := range []struct {
+		err         error
+		key         string
+		intentional bool
+	}{
+		{errNotMedia, "bring.why.no-photo", true},
+		{errTrashed, "bring.why.removed", true},
+		{sourcefs.ErrNotRegularFile, "bring.why.link", true},
+		{sourcefs.ErrApplicationFolder, "bring.why.programs", true},
+		{errEmptyFile, "bring.why.empty", false},
+		{sourcefs.ErrUnsupportedArchive, "bring.why.archive", false},
+		{sourcefs.ErrCorruptZip, "bring.why.broken", false},
+		{sourcefs.ErrNestedArchive, "bring.why.nested", false},
+		{sourcefs.ErrEncrypted, "bring.why.locked", false},
+		{sourcefs.ErrUnsupportedCompression, "bring.why.method", false},
+		{sourcefs.ErrTooManyZipEntries, "bring.why.crowded", false},
+		{sourcefs.ErrFileChanged, "bring.why.changed", false},
+		{sourcefs.ErrTooDeep, "bring.why.deep", false},
+		{fs.ErrPermission, "bring.why.forbidden", false},
+		{fs.ErrNotExist, "bring.why.missing", false},
+		{space.ErrNotFound, "bring.why.missing", false},
+		{space.ErrContentUnavailable, "bring.why.away", false},
+	} {
+		if errors.Is(err, r.err) {
+			return r.key, r.intentional
+		}
+	}
+	return "bring.why.disk", false
+}

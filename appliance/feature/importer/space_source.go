@@ -1,0 +1,70 @@
+package importer
+
+import (
+	"context"
+	"io/fs"
+	"time"
+
+	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/files/space"
+)
+
+// NewSpaceSource returns a space as a source, for as long as ctx lasts. Its names are paths of the space.
+func NewSpaceSource(ctx context.Context, files *space.FS) sourcefs.Source {
+	return spaceSource{
+		list: func(p string) ([]space.Info, error) { return files.List(ctx, p) },
+		stat: func(p string) (space.Info, error) { return files.Stat(ctx, p) },
+		open: func(p string) (*space.File, error) { return files.Open(ctx, p) },
+	}
+}
+
+type spaceSource struct {
+	list func(string) ([]space.Info, error)
+	stat func(string) (space.Info, error)
+	open func(string) (*space.File, error)
+}
+
+func (o spaceSource) ReadDir(name string) (entries []fs.DirEntry, _ error) {
+	list, err := o.list(name)
+	for _, i := range list {
+		entries = append(entries, fs.FileInfoToDirEntry(spaceFileInfo{i}))
+	}
+	return entries, err
+}
+
+func (o spaceSource) Open(name string) (fs.File, error) {
+	info, err := o.stat(name)
+	if err != nil || info.IsDir {
+		return spaceSourceDir{info}, err
+	}
+	f, err := o.open(name)
+	if err != nil {
+		return nil, err
+	}
+	return spaceSourceFile{f}, nil
+}
+
+type spaceSourceFile struct{ *space.File }
+
+func (f spaceSourceFile) Stat() (fs.FileInfo, error) { return spaceFileInfo{f.Info()}, nil }
+
+type spaceSourceDir struct{ info space.Info }
+
+func (f spaceSourceDir) Stat() (fs.FileInfo, error) { return spaceFileInfo{f.info}, nil }
+func (spaceSourceDir) Read([]byte) (int, error)     { return 0, space.ErrIsDirectory }
+func (spaceSourceDir) Close() error                 { return nil }
+
+type spaceFileInfo struct{ info space.Info }
+
+func (o spaceFileInfo) Name() string       { return o.info.Name }
+func (o spaceFileInfo) Size() int64        { return o.info.Size }
+func (o spaceFileInfo) ModTime() time.Time { return o.info.ModTime }
+func (o spaceFileInfo) IsDir() bool        { return o.info.IsDir }
+func (o spaceFileInfo) Sys() any           { return nil }
+
+func (o spaceFileInfo) Mode() fs.FileMode {
+	if o.info.IsDir {
+		return fs.ModeDir
+	}
+	return 0
+}

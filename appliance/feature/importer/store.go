@@ -1,0 +1,224 @@
+package importer
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"io"
+	"math"
+	"strings"
+	"sync"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/filetype"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/manifest"
+)
+
+// maxHeadroomBytes is the room that an import leaves for everyday life, in bytes; on a small disk a tenth.
+const maxHeadroomBytes = 5e9
+
+// The property by which phones mark a favourite, as package dav keeps it.
+const favouriteProp, favouriteValue = "{http://owncloud.org/ns}favorite", "\n1"
+
+// SpaceStore is a space as a Store. It is safe for concurrent use.
+type SpaceStore struct {
+	fs *space.FS
+
+	mkdirMu sync.Mutex // held while one is made: a house that is apart would make it twice
+
+	mu            sync.Mutex // guards arriving
+	reservedBytes int64      // bytes
+}
+
+var _ Store = (*SpaceStore)(nil)
+
+// NewSpaceStore returns a space as a Store.
+func NewSpaceStore(fs *space.FS) *SpaceStore { return &SpaceStore{fs: fs} }
+
+// WalkExisting shows all photos and films.
+func (f *SpaceStore) WalkExisting(ctx context.Context, each func(ExistingFile)) error {
+	return f.walkFiles(ctx, "/", func(i space.Info) {
+		id, _ := parseImportMarker(i)
+		if class, _ := classifyByName(i.Name); class != filetype.Other || id != "" {
+			each(existingFileFromInfo(i))
+		}
+	})
+}
+
+// walkFiles shows all files below a folder.
+func (f *SpaceStore) walkFiles(ctx context.Context, dir string, each func(space.Info)) error {
+	list, err := f.fs.List(ctx, dir)
+	if errors.Is(err, space.ErrNotFound) {
+		return nil // removed meanwhile
+	}
+	for _, i := range list {
+		if !i.IsDir {
+			each(i)
+		} else if err := f.walkFiles(ctx, i.Path, each); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+func parseImportMarker(i space.Info) (id ID, sum string) {
+	first, sum, _ := strings.Cut(string(i.Props[ImportMarkerProp]), " ")
+	return ID(first), sum
+}
+
+func shortChecksum(p manifest.Fingerprint) string { return hex.EncodeToString(p.Sum[:8]) }
+
+// Fingerprint stands for the bytes of a file; it is zero when there is none.
+func (f *SpaceStore) Fingerprint(ctx context.Context, path string) (manifest.Fingerprint, error) {
+	p, err := f.fs.Fingerprint(ctx, path)
+	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrIsDirectory) {
+		return manifest.Fingerprint{}, nil
+	}
+	return p, err
+}
+
+// FreeSpace is how many bytes may be brought.
+func (f *SpaceStore) FreeSpace(ctx context.Context) (int64, error) {
+	u, err := f.fs.Usage(ctx)
+	if err != nil || !u.Known {
+		return math.MaxInt64, err
+	}
+	return max(0, u.Available-min(maxHeadroomBytes, (u.Available+u.Used)/10)), nil
+}
+
+// reserveSpace counts a file as arriving until done is called; space.ErrFull when it does not fit beside the others.
+func (f *SpaceStore) reserveSpace(ctx context.Context, size int64) (done func(), err error) {
+	freeBytes, err := f.FreeSpace(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if size > 0 && size > freeBytes-f.reservedBytes {
+		return nil, space.ErrFull
+	}
+	f.reservedBytes += size
+	return func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.reservedBytes -= size
+	}, nil
+}
+
+// Put stores a file with all its properties in one write. If its name was taken meanwhile, it is numbered.
+func (f *SpaceStore) Put(ctx context.Context, a IncomingFile, content io.Reader) error {
+	p, err := space.Clean(a.Path)
+	if err != nil {
+		return err
+	}
+	need := a.Size
+	if a.IsContentStored {
+		need = 0
+	}
+	done, err := f.reserveSpace(ctx, need)
+	if err != nil {
+		return err
+	}
+	defer done()
+	c, err := f.fs.Stage(ctx, space.WithSizeHint(content, a.Size))
+	if err != nil {
+		return err
+	}
+	if c.Size != a.Size {
+		return space.ErrUploadTruncated
+	}
+	return f.createWithFreeName(ctx, p, c, space.PutOptions{ModTime: a.ModTime, Props: a.fileProps(c)})
+}
+
+// createWithFreeName gives kept bytes a path, or the first that is free beside it, unless they have one of those.
+func (f *SpaceStore) createWithFreeName(ctx context.Context, p string, c manifest.Content, opt space.PutOptions) error {
+	dir, name := space.Split(p)
+	dir, err := f.ensureFolder(ctx, dir)
+	if err != nil {
+		return err
+	}
+	opt.RejectNameCollision, opt.IfNoneMatch = true, []string{"*"}
+	for n := 1; ; n++ {
+		at := space.Join(dir, space.NumberedName(name, n))
+		_, err := f.fs.PutStaged(ctx, at, c, opt)
+		if !isNameTaken(err) {
+			return err
+		}
+		if existing, err := f.Fingerprint(ctx, at); err != nil || existing == c.Fingerprint() {
+			return err
+		}
+	}
+}
+
+func isNameTaken(err error) bool {
+	return errors.Is(err, space.ErrPrecondition) || errors.Is(err, space.ErrNameCollision) || errors.Is(err, space.ErrIsDirectory)
+}
+
+func (f *SpaceStore) ensureFolder(ctx context.Context, dir string) (string, error) {
+	f.mkdirMu.Lock()
+	defer f.mkdirMu.Unlock()
+	return f.fs.EnsureFolder(ctx, dir)
+}
+
+func (a IncomingFile) fileProps(c manifest.Content) map[string][]byte {
+	props := ExistingFile{}.missingProps(a)
+	props[ImportMarkerProp] = []byte(string(a.ImportID) + " " + shortChecksum(c.Fingerprint()))
+	if a.SourceFolder != "" {
+		props[SourceFolderProp] = []byte(a.SourceFolder)
+	}
+	return props
+}
+
+// PastImport is one that has a report.
+type PastImport struct {
+	ID         ID
+	ReportFile space.Info
+}
+
+// ListImports returns those whose reports lie in Top.
+func (f *SpaceStore) ListImports(ctx context.Context) (all []PastImport, _ error) {
+	top, err := f.fs.List(ctx, "/")
+	for _, dir := range top {
+		if !dir.IsDir || foldCase(dir.Path) != foldCase(PhotosDir) {
+			continue
+		}
+		list, err := f.fs.List(ctx, dir.Path)
+		for _, i := range list {
+			if id := i.Props[ReportProp]; len(id) > 0 && !i.IsDir {
+				all = append(all, PastImport{ID(id), i})
+			}
+		}
+		return all, err
+	}
+	return nil, err
+}
+
+// WriteReport keeps the report of an import, in the place of an earlier one, and returns its path.
+func (f *SpaceStore) WriteReport(ctx context.Context, id ID, name, text string) (string, error) {
+	dir, err := f.ensureFolder(ctx, PhotosDir)
+	if err != nil {
+		return "", err
+	}
+	earlier, err := f.ListImports(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, e := range earlier {
+		if e.ID == id {
+			a, err := f.fs.Put(ctx, e.ReportFile.Path, strings.NewReader(text), space.PutOptions{})
+			return a.Info.Path, err
+		}
+	}
+	opt := space.PutOptions{RejectNameCollision: true, IfNoneMatch: []string{"*"}, Props: map[string][]byte{ReportProp: []byte(id)}}
+	if !catalog.PropsWithinLimits(opt.Props) {
+		return "", space.ErrLimitExceeded
+	}
+	name = space.SanitizePath(strings.ReplaceAll(name, "/", " "))
+	for n := 1; ; n++ {
+		a, err := f.fs.Put(ctx, space.Join(dir, space.NumberedName(name, n)), strings.NewReader(text), opt)
+		if !isNameTaken(err) {
+			return a.Info.Path, err
+		}
+	}
+}

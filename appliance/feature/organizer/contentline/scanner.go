@@ -1,0 +1,133 @@
+package contentline
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+// readProps returns the lines of a file, unfolded and in UTF-8.
+func readProps(file []byte, maxLines int) ([]Property, error) {
+	var props []Property
+	for s := (lineScanner{remaining: toASCIICompatible(file)}); len(s.remaining) > 0; {
+		if len(props) >= maxLines {
+			return nil, ErrTooManyLines
+		}
+		if l, ok := parseLine(s.nextUnfoldedLine()); ok {
+			props = append(props, s.appendUnindentedLines(l))
+		}
+	}
+	toUTF8(props)
+	return props, nil
+}
+
+// A scanner takes lines off a file. It unfolds bytes, not letters: programs fold in the middle of one.
+type lineScanner struct{ remaining []byte }
+
+// nextRawLine takes one line. CR CR LF is what a CRLF becomes that Windows converts once more.
+func (s *lineScanner) nextRawLine() []byte {
+	end := bytes.IndexAny(s.remaining, "\r\n")
+	if end < 0 {
+		end = len(s.remaining)
+	}
+	line, rest := s.remaining[:end], s.remaining[end:]
+	for _, e := range []string{"\r\r\n", "\r\n", "\n", "\r"} {
+		if after, ok := bytes.CutPrefix(rest, []byte(e)); ok {
+			rest = after
+			break
+		}
+	}
+	if hasPrefixFold(line, "END:VC") { // files joined without a line end
+		if at := bytes.Index(line, []byte("BEGIN:")); at > 0 {
+			line, rest = line[:at], s.remaining[at:]
+		}
+	}
+	s.remaining = rest
+	return bytes.TrimSuffix(bytes.TrimPrefix(line, []byte(byteOrderMark)), []byte(byteOrderMark))
+}
+
+// nextUnfoldedLine takes a line with all that go on with it.
+func (s *lineScanner) nextUnfoldedLine() string {
+	s.remaining = bytes.TrimLeft(s.remaining, " \t\r\n")
+	line := slices.Clip(s.nextRawLine())
+	head, _ := parseLine(string(line))
+	for soft := isQuotedPrintable(head); ; {
+		ahead := lineScanner{bytes.TrimLeft(s.remaining, "\r\n")}
+		gap := len(ahead.remaining) < len(s.remaining)
+		switch more := ahead.nextRawLine(); {
+		case len(more) == 0 || head.Name == "END" || gap && hasPrefixFold(bytes.TrimSpace(more), "BEGIN:V"):
+			return string(line)
+		case soft && hasSoftLineBreak(line) && !hasPrefixFold(more, "END:V") && !(gap && isContentLine(more)):
+			line = append(line[:bytes.LastIndexByte(line, '=')], more...)
+		case more[0] == ' ' || more[0] == '\t':
+			line = append(line, more[1:]...)
+		default:
+			return string(line)
+		}
+		if *s = ahead; head.Name == "" && len(line) < maxLineHeaderBytes { // it was folded before its colon
+			head, _ = parseLine(string(line))
+			soft = isQuotedPrintable(head)
+		}
+	}
+}
+
+// maxLineHeaderBytes is how far behind its beginning a line's encoding is looked for.
+const maxLineHeaderBytes = 300
+
+func hasPrefixFold(line []byte, prefix string) bool {
+	return len(line) >= len(prefix) && strings.EqualFold(string(line[:len(prefix)]), prefix)
+}
+
+// hasSoftLineBreak reports whether a line of QUOTED-PRINTABLE says that it goes on; space may follow that (RFC 2045 §6.7).
+func hasSoftLineBreak(line []byte) bool {
+	return bytes.HasSuffix(bytes.TrimRight(line[max(len(line)-maxLineBytes, 0):], " \t"), []byte("="))
+}
+
+func isContentLine(line []byte) bool {
+	_, ok := parseLine(string(line))
+	return ok
+}
+
+// appendUnindentedLines adds to a text or a picture the lines behind it that a careless program has not indented.
+func (s *lineScanner) appendUnindentedLines(l Property) Property {
+	separator := `\n`
+	if IsBase64(l) {
+		separator = ""
+	} else if !slices.Contains([]string{"DESCRIPTION", "NOTE", "SUMMARY", "LOCATION"}, l.Name) {
+		return l
+	}
+	var all strings.Builder
+	for ahead := *s; len(ahead.remaining) > 0; *s = ahead {
+		more := ahead.nextUnfoldedLine()
+		if _, ok := parseLine(more); ok || more == "" {
+			break
+		}
+		all.WriteString(separator + more)
+	}
+	l.Value += all.String()
+	return l
+}
+
+// parseLine takes a line apart; false when it is none of these formats.
+func parseLine(line string) (l Property, ok bool) {
+	end := strings.IndexAny(line, ";:")
+	if end < 0 {
+		return l, false
+	}
+	colon := end + indexOutsideQuotes(line[end:], ':')
+	group, name, grouped := strings.Cut(strings.TrimRight(line[:end], " "), ".")
+	if !grouped {
+		group, name = "", group
+	}
+	if colon == len(line) || !IsValidName(name) || grouped && !IsValidName(group) {
+		return l, false
+	}
+	return Property{Group: group, Name: strings.ToUpper(name), RawParams: line[end:colon], Value: line[colon+1:]}, true
+}
+
+// IsValidName reports whether a line or a parameter can be called so.
+func IsValidName(s string) bool {
+	return s != "" && !strings.ContainsFunc(s, func(r rune) bool {
+		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_')
+	})
+}

@@ -1,0 +1,190 @@
+package ical
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"redhen/appliance/feature/organizer/rrule"
+)
+
+// maxWorkPerEvent is how many days and times are looked at for one event: some milliseconds.
+const maxWorkPerEvent = 200_000
+
+// Occurrence is one at which an event takes place.
+type Occurrence struct {
+	EventText
+	// Start and End are in the zone of whoever looks. End is the first moment behind it; it is Start
+	// for what takes no time, and a midnight for what takes whole days.
+	Start, End time.Time
+	AllDay     bool
+	Cancelled  bool
+}
+
+// HasStart reports whether the event says when it is; a to-do need not.
+func (e *Event) HasStart() bool {
+	return !slices.ContainsFunc(e.entries, func(n eventEntry) bool { return !n.hasStart })
+}
+
+// Occurrences returns up to most of the times that touch the span from one moment up to another, in no order.
+// Dates and times without a zone are taken to be in loc. all is false when there may be more: beyond
+// most, or because the rule takes too long to follow.
+func (e *Event) Occurrences(from, to time.Time, loc *time.Location, limit int) (times []Occurrence, complete bool) {
+	return new(ExpansionBudget).Occurrences(e, from, to, loc, limit)
+}
+
+// ExpansionBudget bounds the effort for all events of one page or query. The zero value is unspent.
+type ExpansionBudget struct{ spent int }
+
+// Once maxTotalWork is spent, each further event gets only minWorkPerEvent, which ordinary rules do not need.
+const (
+	maxTotalWork    = 25 * maxWorkPerEvent
+	minWorkPerEvent = 500
+)
+
+// Occurrences is Event.Occurrences within the bound.
+func (w *ExpansionBudget) Occurrences(e *Event, from, to time.Time, loc *time.Location, limit int) (times []Occurrence, complete bool) {
+	granted := max(minWorkPerEvent, min(maxWorkPerEvent, maxTotalWork-w.spent))
+	s := occurrenceSearch{from: from, to: to, viewerZone: &timeZone{loc: loc}, limit: limit, budget: rrule.Budget(granted)}
+	defer func() { w.spent += granted - max(int(s.budget), 0) }()
+	for i := range e.entries {
+		switch n := &e.entries[i]; {
+		case !n.hasStart:
+		case n.recurrenceID != nil || len(n.rules)+len(n.extraDates)+len(n.excludedDates) == 0 && len(e.entries) == 1:
+			s.addIfInRange(n, recurrenceDate{start: n.start}, nil)
+		default:
+			s.expandRecurrence(n, e.entries)
+		}
+	}
+	return s.found, !s.limitReached && !s.budget.IsExhausted()
+}
+
+// A search collects the times of one event.
+type occurrenceSearch struct {
+	from, to     time.Time
+	viewerZone   *timeZone
+	limit        int
+	budget       rrule.Budget
+	found        []Occurrence
+	limitReached bool
+}
+
+// maxZoneOffset is more than any wall is away from UTC, and a change of the clocks.
+const maxZoneOffset = 27 * time.Hour
+
+func (s *occurrenceSearch) toInstant(t dateTime) time.Time {
+	return cmp.Or(t.tz, s.viewerZone).toInstant(t.wallClock, &s.budget)
+}
+
+// startWindow returns the times on the wall between which an entry must begin to touch the span.
+func (s *occurrenceSearch) startWindow(n *eventEntry) (first, last time.Time) {
+	first = s.from.UTC().AddDate(0, 0, -n.duration.days).Add(-n.duration.exact)
+	if n.end != nil && n.end.wallClock.After(n.start.wallClock) {
+		first = time.Unix(first.Unix()-(n.end.wallClock.Unix()-n.start.wallClock.Unix()), 0).UTC()
+	}
+	return first.Add(-2 * maxZoneOffset), s.to.UTC().Add(maxZoneOffset)
+}
+
+// expandRecurrence tries all times of an entry that no other entry replaces.
+func (s *occurrenceSearch) expandRecurrence(n *eventEntry, entries []eventEntry) {
+	if !s.budget.Spend(len(entries) + len(n.excludedDates)) {
+		return
+	}
+	first, last := s.startWindow(n)
+	excluded := s.collectExclusions(n, entries, first.Add(-2*maxZoneOffset))
+	s.addIfInRange(n, recurrenceDate{start: n.start}, excluded)
+	for _, x := range n.extraDates {
+		if x.start.isDateOnly && !n.start.isDateOnly { // a day alone means the usual hour
+			x.start = dateTime{wallClock: x.start.wallClock.Add(n.start.wallClock.Sub(midnight(n.start.wallClock))), tz: n.start.tz}
+		}
+		s.addIfInRange(n, x, excluded)
+	}
+	for _, r := range n.rules {
+		for wall := range r.Between(n.start.wallClock, first, last, &s.budget) {
+			if s.addIfInRange(n, recurrenceDate{start: dateTime{wall, n.start.tz, n.start.isDateOnly}}, excluded); s.limitReached {
+				return
+			}
+		}
+	}
+}
+
+// A gap is a time at which an entry does not take place, or not once more: a day on its wall, or a moment.
+type exclusion struct {
+	unixTime   int64
+	isWholeDay bool
+}
+
+func midnight(wall time.Time) time.Time { return wall.Truncate(day) }
+
+// collectExclusions returns the EXDATEs of an entry and the times that exceptions replace, from a time on.
+func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry, first time.Time) map[exclusion]bool {
+	all := slices.Clip(n.excludedDates)
+	for _, other := range entries {
+		if other.recurrenceID != nil {
+			all = append(all, *other.recurrenceID)
+		}
+	}
+	excluded := map[exclusion]bool{}
+	for _, t := range all {
+		switch {
+		case t.wallClock.Before(first) && len(n.extraDates) == 0 || t.wallClock.After(s.to.Add(2*maxZoneOffset)):
+		case t.isDateOnly || n.start.isDateOnly:
+			excluded[exclusion{intendedDay(t).Unix(), true}] = true
+		default:
+			t.tz = cmp.Or(t.tz, n.start.tz)
+			excluded[exclusion{unixTime: s.toInstant(t).Unix()}] = true
+		}
+	}
+	return excluded
+}
+
+// intendedDay returns the day that a time stands for in an event of whole days. Outlook names it by its
+// own midnight in UTC, which may be on the evening before.
+func intendedDay(t dateTime) time.Time {
+	if t.tz != nil && t.tz.loc == time.UTC {
+		return midnight(t.wallClock.Add(12 * time.Hour))
+	}
+	return midnight(t.wallClock)
+}
+
+// addIfInRange keeps one time of an entry if it touches the span and is no gap; from then on it is one.
+func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, excluded map[exclusion]bool) {
+	if first, last := s.startWindow(n); x.start.wallClock.After(last) || x.start.wallClock.Before(first) && x.end == nil && x.duration == nil {
+		return
+	}
+	start := s.toInstant(x.start)
+	end := s.occurrenceEnd(n, x, start)
+	if !start.Before(s.to) || !end.After(s.from) && start.Before(s.from) || s.budget.IsExhausted() ||
+		excluded[exclusion{midnight(x.start.wallClock).Unix(), true}] || excluded[exclusion{unixTime: start.Unix()}] {
+		return
+	}
+	if excluded != nil {
+		excluded[exclusion{unixTime: start.Unix()}] = true
+	}
+	if s.limitReached = len(s.found) >= s.limit; !s.limitReached {
+		s.found = append(s.found, Occurrence{n.EventText, start.In(s.viewerZone.loc), end.In(s.viewerZone.loc), x.start.isDateOnly, n.cancelled})
+	}
+}
+
+// occurrenceEnd returns when one time of an entry ends. With a DTEND all times last as long as the first (RFC 5545 §3.8.5.3).
+func (s *occurrenceSearch) occurrenceEnd(n *eventEntry, x recurrenceDate, start time.Time) time.Time {
+	l := n.duration
+	switch {
+	case x.end != nil:
+		l = eventDuration{exact: s.toInstant(*x.end).Sub(start)}
+	case x.duration != nil:
+		l = *x.duration
+	case n.end != nil && n.start.isDateOnly:
+		l = eventDuration{days: int((n.end.wallClock.Unix() - n.start.wallClock.Unix() + 86399) / 86400)}
+	case n.end != nil:
+		end := dateTime{wallClock: n.end.wallClock, tz: cmp.Or(n.end.tz, n.start.tz)}
+		l = eventDuration{exact: s.toInstant(end).Sub(s.toInstant(n.start))}
+	}
+	if x.start.isDateOnly {
+		l = eventDuration{days: max(l.days+int((l.exact+day-1)/day), 1)}
+	}
+	if l.days > 0 {
+		start = s.toInstant(dateTime{wallClock: x.start.wallClock.AddDate(0, 0, l.days), tz: x.start.tz})
+	}
+	return start.Add(max(l.exact, 0))
+}

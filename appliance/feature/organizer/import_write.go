@@ -1,0 +1,111 @@
+package organizer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/feature/organizer/contentline"
+	"redhen/appliance/feature/organizer/ical"
+	"redhen/appliance/feature/organizer/vcard"
+	"redhen/appliance/files/space"
+)
+
+// An arrival is an entry of an import, as the file that it is to be.
+type importEntry struct {
+	title     string
+	component *contentline.Component
+}
+
+// writeEntries writes entries of different UIDs into a collection.
+func (im *importJob) writeEntries(ctx context.Context, c Collection, all []importEntry) error {
+	pathsByUID := im.existingPaths[c.Path]
+	if pathsByUID == nil {
+		items, err := im.organizer.Items(ctx, im.files, c)
+		if err != nil {
+			return err
+		}
+		pathsByUID = make(map[string]string, len(items))
+		for _, it := range items {
+			pathsByUID[it.uid()] = it.Path
+		}
+		im.existingPaths[c.Path] = pathsByUID
+	}
+	if !slices.Contains(im.result.CollectionTitles, c.Title) {
+		im.result.CollectionTitles = append(im.result.CollectionTitles, c.Title)
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(space.MaxConcurrentWrites)
+	for _, a := range all {
+		g.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return im.writeEntry(ctx, c, a, pathsByUID)
+		})
+	}
+	return g.Wait()
+}
+
+func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry, pathsByUID map[string]string) error {
+	file := a.component.Bytes()
+	g, err := im.organizer.summarize(c.Kind, file)
+	if cause, ok := errors.AsType[RejectReason](err); ok {
+		im.rejectEntry(a.title, cause)
+		return nil
+	}
+	if path, ok := pathsByUID[g.uid]; ok {
+		return im.replaceIfNewer(ctx, c.Kind, path, a.component, file)
+	}
+	// The name follows from the UID, so that two houses that import one file make the same files.
+	name := contentline.HashLines(g.uid) + c.Kind.FileExtension()
+	for n := 1; ; n++ {
+		path := space.Join(c.Path, space.NumberedName(name, n))
+		written, err := im.files.Put(ctx, path, bytes.NewReader(file), space.PutOptions{IfNoneMatch: []string{"*"}, LastWriterWins: true, Size: int64(len(file))})
+		if err == nil {
+			im.organizer.cacheSummary(im.files, c.Kind, written.Info, g)
+			im.countEntry(c.Kind, &im.result.Added, written.Copies)
+		}
+		if !errors.Is(err, space.ErrPrecondition) && !errors.Is(err, space.ErrIsDirectory) {
+			return err
+		}
+		if it, _, err := im.organizer.readItem(ctx, im.files, c.Kind, path); it.uid() == g.uid || ignoreError(err, space.ErrNotFound) != nil {
+			return im.replaceIfNewer(ctx, c.Kind, path, a.component, file)
+		}
+	}
+}
+
+// replaceIfNewer writes an entry over the file of its UID if it has news. It is no record, so that the history keeps what was there.
+func (im *importJob) replaceIfNewer(ctx context.Context, kind CollectionKind, path string, incoming *contentline.Component, file []byte) error {
+	old, _, err := loadFile(ctx, im.files, path)
+	if ignoreError(ignoreError(err, space.ErrContentLost), space.ErrNotFound) != nil {
+		return err
+	}
+	replaces := map[CollectionKind]func(incoming, existing *contentline.Component) bool{KindCalendar: ical.ShouldReplace, KindAddressBook: vcard.ShouldReplace}[kind]
+	if existing, err := parseItem(kind, old); err == nil && (bytes.Equal(old, file) || !replaces(incoming, existing)) {
+		im.countEntry(kind, &im.result.Unchanged, 0)
+		return nil
+	}
+	written, err := im.files.Put(ctx, path, bytes.NewReader(file), space.PutOptions{Size: int64(len(file))})
+	if err == nil {
+		im.countEntry(kind, &im.result.Updated, written.Copies)
+	}
+	return err
+}
+
+// countEntry adds one to a number of the result; kept is 0 when nothing was written.
+func (im *importJob) countEntry(kind CollectionKind, n *int, copies int) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	if *n++; kind == KindCalendar {
+		im.result.Events++
+	} else {
+		im.result.Cards++
+	}
+	if copies > 0 && (im.result.Copies == 0 || copies < im.result.Copies) {
+		im.result.Copies = copies
+	}
+}

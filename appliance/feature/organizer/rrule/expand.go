@@ -1,0 +1,194 @@
+package rrule
+
+import (
+	"iter"
+	"slices"
+	"time"
+)
+
+const secondsPerDay = 24 * 60 * 60 // in seconds
+
+// Budget is the work that may still be done, in days and times that are looked at.
+type Budget int
+
+// Spend takes n from the budget, and reports whether it had so much.
+func (b *Budget) Spend(n int) bool {
+	*b -= Budget(n)
+	return !b.IsExhausted()
+}
+
+// IsExhausted reports whether work was left undone.
+func (b *Budget) IsExhausted() bool { return *b < 0 }
+
+// Between gives the times of a rule that begins at start, from one time to another, both included, in
+// their order. The start is not among them, though it counts as the first. They end early when the budget is spent.
+func (r Rule) Between(start, from, to time.Time, budget *Budget) iter.Seq[time.Time] {
+	if !r.Until.IsZero() && r.Until.Before(to) {
+		to = r.Until
+	}
+	return func(yield func(time.Time) bool) {
+		if to.Before(from) || !to.After(start) {
+			return
+		}
+		w, begin := expander{r.withDefaults(start), start, budget}, from
+		if r.count > 0 || from.Before(start) { // what is counted must be walked
+			begin = start
+		}
+		n := 1
+		for at := range w.occurrences(begin.Unix(), to.Unix()) {
+			if at <= start.Unix() {
+				continue
+			}
+			if n++; r.count > 0 && n > r.count || at > to.Unix() || at >= from.Unix() && !yield(wallTimeFromUnix(at)) {
+				return
+			}
+		}
+	}
+}
+
+func wallTimeFromUnix(seconds int64) time.Time { return time.Unix(seconds, 0).UTC() }
+
+// withDefaults returns the rule with all that it takes from its start.
+func (r Rule) withDefaults(start time.Time) Rule {
+	setDefault := func(list *[]int, when bool, n int) {
+		if when && len(*list) == 0 {
+			*list = []int{n}
+		}
+	}
+	if len(r.weekdays)+len(r.monthDays)+len(r.yearDays) == 0 {
+		if r.freq == weekly || len(r.weekNumbers) > 0 {
+			r.weekdays = []nthWeekday{{day: start.Weekday()}}
+		} else {
+			setDefault(&r.months, r.freq == yearly, int(start.Month()))
+			setDefault(&r.monthDays, r.freq >= monthly, start.Day())
+		}
+	}
+	setDefault(&r.hours, r.freq > hourly, start.Hour())
+	setDefault(&r.minutes, r.freq > minutely, start.Minute())
+	setDefault(&r.seconds, r.freq > secondly, start.Second())
+	return r
+}
+
+// A walk goes through the periods of a rule: its years, or months, and so on down to seconds.
+type expander struct {
+	Rule
+	start  time.Time
+	budget *Budget
+}
+
+// occurrences gives the times of all periods from that of one second to that of another.
+func (w expander) occurrences(from, to int64) iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		offsets := w.timeOffsets()
+		for n := w.periodIndex(from); w.budget.Spend(1); n++ {
+			begin, end := w.periodBounds(n)
+			if begin > to {
+				return
+			}
+			if w.freq < daily && !w.matchesDay(wallTimeFromUnix(begin)) {
+				n = max(n, w.periodIndex(floorToMultiple(begin, secondsPerDay)+secondsPerDay-1))
+				continue
+			}
+			bases := w.baseTimes(begin, end)
+			for i := range w.selectedPositions(len(bases) * len(offsets)) {
+				if !w.budget.Spend(1) || !yield(bases[i/len(offsets)]+offsets[i%len(offsets)]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func floorToMultiple(n, unit int64) int64 { return n - (n%unit+unit)%unit }
+
+// periodLength returns the length of a period: in months for years and months, else in seconds.
+func (w expander) periodLength() int64 {
+	return [...]int64{0, 1, 60, 60 * 60, secondsPerDay, 7 * secondsPerDay, 1, 12}[w.freq]
+}
+
+// toPeriodUnits returns a time in the measure of unit, counted so that periods begin at its multiples.
+func (w expander) toPeriodUnits(t time.Time) int64 {
+	if w.freq >= monthly {
+		return int64(t.Year())*12 + int64(t.Month()) - 1
+	}
+	return t.Unix() - w.periodOrigin()
+}
+
+// periodOrigin is the second at which a period begins; the second 0 is on a Thursday.
+func (w expander) periodOrigin() int64 { return int64(w.weekStart-time.Thursday) * secondsPerDay }
+
+// periodIndex returns the number of the last period that begins at a second or before it; that of the start is 0.
+func (w expander) periodIndex(at int64) int64 {
+	return (w.toPeriodUnits(wallTimeFromUnix(at)) - floorToMultiple(w.toPeriodUnits(w.start), w.periodLength())) / (w.periodLength() * int64(w.interval))
+}
+
+// periodBounds returns the first second of a period, and the first behind it.
+func (w expander) periodBounds(n int64) (begin, end int64) {
+	at := floorToMultiple(w.toPeriodUnits(w.start), w.periodLength()) + n*w.periodLength()*int64(w.interval)
+	if w.freq < monthly {
+		return at + w.periodOrigin(), at + w.periodOrigin() + w.periodLength()
+	}
+	first := time.Date(int(min(at/12, 10_000)), time.Month(at%12+1), 1, 0, 0, 0, 0, time.UTC)
+	return first.Unix(), first.AddDate(0, int(w.periodLength()), 0).Unix()
+}
+
+// baseTimes returns the days of a period that the rule means; of a period shorter than a day, its beginning if that is meant.
+func (w expander) baseTimes(begin, end int64) (all []int64) {
+	if w.freq < daily {
+		h, m, s := wallTimeFromUnix(begin).Clock()
+		if allowsValue(w.hours, h) && (w.freq > minutely || allowsValue(w.minutes, m)) && (w.freq > secondly || allowsValue(w.seconds, s)) {
+			return []int64{begin}
+		}
+		return nil
+	}
+	for at := begin; at < end && w.budget.Spend(1); at += secondsPerDay {
+		if t := wallTimeFromUnix(at); !allowsValue(w.months, int(t.Month())) {
+			at += int64(daysInMonth(t)-t.Day()) * secondsPerDay
+		} else if w.matchesDay(t) {
+			all = append(all, at)
+		}
+	}
+	return all
+}
+
+// timeOffsets returns how many seconds behind each base the rule has a time.
+func (w expander) timeOffsets() []int64 {
+	if !w.budget.Spend(max(len(w.hours), 1) * max(len(w.minutes), 1) * max(len(w.seconds), 1)) {
+		return nil
+	}
+	all := []int64{0}
+	for i, list := range [][]int{w.hours, w.minutes, w.seconds} {
+		if w.freq <= hourly-frequency(i) {
+			continue
+		}
+		var finer []int64
+		for _, at := range all {
+			for _, n := range list {
+				finer = append(finer, at+int64(n)*[...]int64{60 * 60, 60, 1}[i])
+			}
+		}
+		all = finer
+	}
+	return all
+}
+
+// selectedPositions gives those of the n times of a period that BYSETPOS means, counted from 0.
+func (w expander) selectedPositions(n int) iter.Seq[int] {
+	if len(w.setPositions) == 0 {
+		return func(yield func(int) bool) {
+			for i := 0; i < n && yield(i); i++ {
+			}
+		}
+	}
+	w.budget.Spend(len(w.setPositions))
+	var all []int
+	for _, p := range w.setPositions {
+		if p > 0 && p <= n {
+			all = append(all, p-1)
+		} else if p < 0 && -p <= n {
+			all = append(all, n+p)
+		}
+	}
+	slices.Sort(all)
+	return slices.Values(slices.Compact(all))
+}

@@ -1,0 +1,150 @@
+// Package rrule tells when something repeats, by the rules of RFC 5545 §3.3.10, with bounded work.
+//
+// It knows no time zones: a time here is what a clock on the wall shows, written as if it were UTC.
+// It is not github.com/teambition/rrule-go, which begins at the first time whatever is asked for, cannot be
+// stopped, and never returns from FREQ=HOURLY;INTERVAL=2;BYHOUR=1 begun at noon.
+package rrule
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// ErrInvalidRule says that a text is no rule.
+var ErrInvalidRule = errors.New("recur: not a rule")
+
+type frequency int
+
+const (
+	secondly frequency = iota + 1
+	minutely
+	hourly
+	daily
+	weekly
+	monthly
+	yearly
+)
+
+// Rule is an RRULE.
+type Rule struct {
+	// Until is the last time that may be one of the rule; zero means never.
+	Until time.Time
+	// UntilIsUTC says that Until is in UTC: the caller, who knows the zone, puts the wall's time in its place.
+	UntilIsUTC bool
+
+	freq            frequency
+	interval, count int
+	weekStart       time.Weekday
+	weekdays        []nthWeekday
+	// The numbers of the BY parts, sorted; negative ones count from the end.
+	seconds, minutes, hours, monthDays, yearDays, weekNumbers, months, setPositions []int
+}
+
+// A weekday is the nth of its month or year; 0 means each.
+type nthWeekday struct {
+	day time.Weekday
+	nth int
+}
+
+// Parse reads a rule. Parts that it does not know are passed over; a rule of another calendar
+// than the Gregorian (RFC 7529) has only its first time.
+func Parse(text string) (Rule, error) {
+	r := Rule{interval: 1, weekStart: time.Monday}
+	nonGregorian := false
+	for part := range strings.SplitSeq(strings.ToUpper(strings.NewReplacer(" ", "", `\`, "").Replace(text)), ";") {
+		name, value, _ := strings.Cut(part, "=")
+		nonGregorian = nonGregorian || name == "RSCALE" && value != "GREGORIAN"
+		if value != "" && !nonGregorian && !r.parsePart(name, value) {
+			return Rule{}, ErrInvalidRule
+		}
+	}
+	if nonGregorian {
+		return Rule{freq: daily, interval: 1, count: 1}, nil
+	}
+	if r.freq == 0 {
+		return Rule{}, ErrInvalidRule
+	}
+	return r, nil
+}
+
+func (r *Rule) parsePart(name, value string) (ok bool) {
+	switch name {
+	case "FREQ":
+		r.freq = frequency(1 + slices.Index(strings.Fields("SECONDLY MINUTELY HOURLY DAILY WEEKLY MONTHLY YEARLY"), value))
+	case "INTERVAL", "COUNT":
+		n, err := strconv.ParseInt(value, 10, 32)
+		if name == "COUNT" {
+			r.count = max(int(n), 0)
+		} else {
+			r.interval = max(int(n), 1)
+		}
+		return err == nil
+	case "UNTIL":
+		return r.parseUntil(value)
+	case "WKST":
+		r.weekStart, ok = parseWeekday(value)
+		return ok
+	case "BYDAY":
+		return r.parseByDay(value)
+	default:
+		return r.parseNumberList(name, value)
+	}
+	return true
+}
+
+func (r *Rule) parseUntil(value string) bool {
+	value, r.UntilIsUTC = strings.CutSuffix(strings.NewReplacer("-", "", ":", "").Replace(value), "Z")
+	if !strings.Contains(value, "T") {
+		value, r.UntilIsUTC = value+"T235959", false
+	}
+	var err error
+	r.Until, err = time.Parse("20060102T150405", value)
+	return err == nil
+}
+
+func parseWeekday(s string) (time.Weekday, bool) {
+	i := slices.Index([]string{"SU", "MO", "TU", "WE", "TH", "FR", "SA"}, s)
+	return time.Weekday(i), i >= 0
+}
+
+func (r *Rule) parseByDay(value string) bool {
+	for s := range strings.SplitSeq(strings.Trim(value, ","), ",") {
+		at := max(len(s)-2, 0)
+		day, ok := parseWeekday(s[at:])
+		nth, err := strconv.Atoi(s[:at])
+		if !ok || at > 0 && err != nil || nth < -53 || nth > 53 {
+			return false
+		}
+		if !slices.Contains(r.weekdays, nthWeekday{day, nth}) {
+			r.weekdays = append(r.weekdays, nthWeekday{day, nth})
+		}
+	}
+	return true
+}
+
+func (r *Rule) parseNumberList(name, value string) bool {
+	part, known := map[string]struct {
+		to        *[]int
+		low, high int
+	}{
+		"BYSECOND": {&r.seconds, 0, 59}, "BYMINUTE": {&r.minutes, 0, 59}, "BYHOUR": {&r.hours, 0, 23},
+		"BYMONTHDAY": {&r.monthDays, -31, 31}, "BYYEARDAY": {&r.yearDays, -366, 366}, "BYWEEKNO": {&r.weekNumbers, -53, 53},
+		"BYMONTH": {&r.months, 1, 12}, "BYSETPOS": {&r.setPositions, -366, 366},
+	}[name]
+	if !known {
+		return true
+	}
+	for s := range strings.SplitSeq(strings.Trim(value, ","), ",") {
+		n, err := strconv.Atoi(s)
+		if err != nil || n < part.low || n > part.high {
+			return false
+		}
+		if at, found := slices.BinarySearch(*part.to, n); !found {
+			*part.to = slices.Insert(*part.to, at, n)
+		}
+	}
+	return true
+}

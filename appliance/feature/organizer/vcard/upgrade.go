@@ -1,0 +1,103 @@
+package vcard
+
+import (
+	"slices"
+	"strings"
+
+	"redhen/appliance/feature/organizer/contentline"
+)
+
+// IsLegacyVersion reports whether a card is of a version that today's apps do not take.
+func IsLegacyVersion(p *contentline.Component) bool {
+	version := p.Get("VERSION").Text()
+	return version != "3.0" && version != "4.0"
+}
+
+// Normalize gives a card the form on which apps insist: version 3.0 unless it is 4.0, that line first, and a name.
+func Normalize(p *contentline.Component) {
+	version := contentline.Property{Name: "VERSION", Value: p.Get("VERSION").Text()}
+	if IsLegacyVersion(p) {
+		version.Value = "3.0"
+		for i, l := range p.Props {
+			p.Props[i] = upgradeProperty(l)
+		}
+	}
+	p.Children = nil // the card of an AGENT
+	p.Props = slices.Insert(slices.DeleteFunc(p.Props, func(l contentline.Property) bool { return l.Name == "VERSION" }), 0, version)
+	if p.Get("FN").Text() == "" {
+		p.Set("FN", contentline.Escape(ParseCard(p).Name))
+	}
+	if p.Get("N").Name == "" && version.Value == "3.0" {
+		p.Set("N", ";;;;")
+	}
+}
+
+// upgradeProperty returns a line of 2.1 as one of 3.0.
+func upgradeProperty(l contentline.Property) contentline.Property {
+	switch {
+	case contentline.IsBase64(l):
+		l.Value = strings.Join(strings.Fields(l.Value), "")
+	case l.Name == "GEO":
+		l.Value = strings.Replace(l.Value, ",", ";", 1)
+	case slices.Contains([]string{"N", "ADR", "ORG"}, l.Name):
+		fields := l.Fields(map[string]int{"N": 5, "ADR": 7}[l.Name])
+		for i, f := range fields {
+			fields[i] = contentline.Escape(f)
+		}
+		l.Value = strings.Join(fields, ";")
+	case slices.Contains([]string{"FN", "NOTE", "TITLE", "ROLE", "LABEL"}, l.Name):
+		l.Value = contentline.Escape(l.Text())
+	}
+	var params []contentline.Param
+	for _, p := range l.Parameters() {
+		if p, ok := upgradeParam(p); ok {
+			params = append(params, p)
+		}
+	}
+	return l.WithParams(params)
+}
+
+// upgradeParam gives a parameter its name; false for one that 3.0 cannot have, such as Android's X-CUSTOM(…).
+func upgradeParam(p contentline.Param) (contentline.Param, bool) {
+	switch value := strings.ToUpper(strings.TrimSpace(p.Value)); {
+	case (p.Name == "" || p.Name == "ENCODING") && (value == "BASE64" || value == "B"):
+		return contentline.Param{Name: "ENCODING", Value: "b"}, true
+	case p.Name == "ENCODING" || value == "8BIT" || value == "7BIT":
+		return p, false
+	case (p.Name == "" || p.Name == "VALUE") && value == "URL":
+		return contentline.Param{Name: "VALUE", Value: "uri"}, true
+	case p.Name == "":
+		return contentline.Param{Name: "TYPE", Value: strings.TrimSpace(p.Value)}, !strings.ContainsAny(value, `"()`)
+	}
+	return p, contentline.IsValidName(p.Name)
+}
+
+// ShouldReplace reports whether a card has news for another of the same UID: it says something else,
+// and the other was not changed later.
+func ShouldReplace(incoming, existing *contentline.Component) bool {
+	revision := func(p *contentline.Component) string {
+		return strings.NewReplacer("-", "", ":", "").Replace(p.Get("REV").Text())
+	}
+	return incoming.ContentHash() != existing.ContentHash() && revision(incoming) >= revision(existing)
+}
+
+// PrepareImport returns the cards of an export, renewed, each with a UID of its own; it changes them. A card without
+// one gets one that follows from what it says, and so does one that has the UID of another card.
+func PrepareImport(cards []*contentline.Component) (all []*contentline.Component) {
+	indexByUID := map[string]int{}
+	for _, p := range cards {
+		Normalize(p)
+		if p.Get("UID").Text() == "" {
+			p.Set("UID", p.ContentHash())
+		}
+		i, taken := indexByUID[p.Get("UID").Text()]
+		if taken && all[i].ContentHash() != p.ContentHash() {
+			p.Set("UID", p.ContentHash())
+			_, taken = indexByUID[p.Get("UID").Text()]
+		}
+		if !taken {
+			indexByUID[p.Get("UID").Text()], all = len(all), append(all, p)
+		}
+	}
+	return all
+}

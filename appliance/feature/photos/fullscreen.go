@@ -1,0 +1,142 @@
+package photos
+
+import (
+	"context"
+	"errors"
+
+	"redhen/appliance/feature/photos/thumbsync"
+	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/space"
+)
+
+// FullScreenImage returns the picture of a photo for a whole screen, and has those of its neighbours
+// in the order made next. Callers must not change its bytes. After ErrNoThumbnail a browser may
+// still show the file itself.
+func (l *Library) FullScreenImage(ctx context.Context, fs *space.FS, path string) ([]byte, error) {
+	c, done := l.acquireSpace(fs)
+	defer done()
+	j, err := currentVersion(ctx, c, fs, path)
+	if err != nil {
+		return nil, err
+	}
+	jpeg, err := l.obtainFullScreen(ctx, j, l.scheduler.runForeground, true)
+	if err == nil {
+		select {
+		case <-l.prefetchQueue: // they have gone on
+		default:
+		}
+		select {
+		case l.prefetchQueue <- viewRequest{fs, j.Path}:
+		default:
+		}
+	}
+	return jpeg, err
+}
+
+// scheduleFunc is one of the methods of turns.
+type scheduleFunc func(context.Context, imageKey, func(context.Context) error) error
+
+// obtainFullScreen makes the picture here if the bytes are here. Else it may ask a holder first, whose
+// answer is a twentieth of them.
+func (l *Library) obtainFullScreen(ctx context.Context, j fileVersion, schedule scheduleFunc, askHolders bool) (jpeg []byte, err error) {
+	if jpeg, ok := l.imageCache.get(j.cacheKey(true)); ok {
+		return jpeg, nil
+	}
+	work := func(ctx context.Context) error {
+		file, err := j.openFile(ctx)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		if e, _ := j.thumbStore().Get(j.Key); isUndecodable(e, j.Path, file.Info().Size) {
+			return ErrNoThumbnail
+		}
+		if askHolders && !file.IsLocal() && thumbnail.MayHaveThumbnail(j.Path, file.Info().Size) {
+			if jpeg = l.fetchFullScreen(ctx, j); jpeg != nil {
+				return nil
+			}
+		}
+		jpeg, err = l.cfg.Generator.Generate(ctx, file, thumbnail.Size{Width: FullScreenSize, Height: FullScreenSize})
+		return err
+	}
+	if err := schedule(ctx, j.cacheKey(true), work); err != nil {
+		return nil, err
+	}
+	l.imageCache.put(j.cacheKey(true), jpeg)
+	return jpeg, nil
+}
+
+func (l *Library) fetchFullScreen(ctx context.Context, j fileVersion) []byte {
+	for _, box := range l.otherHolders(j.spaceState) {
+		if item, ok := l.requestVersion(ctx, box, j, thumbsync.OpGenerateFullScreen); ok && item.JPEG != nil {
+			return item.JPEG
+		}
+	}
+	return nil
+}
+
+// viewRequest is a photo that somebody looks at.
+type viewRequest struct {
+	fs   *space.FS
+	path string
+}
+
+const priorityQueueSize = 256
+
+// prioritizeThumbnail has a print made before those of newer photos.
+func (l *Library) prioritizeThumbnail(w viewRequest) {
+	select {
+	case l.priorityQueue <- w:
+	default: // its time will come
+	}
+}
+
+// runPrefetcher makes what people will look at next, until ctx ends.
+func (l *Library) runPrefetcher(ctx context.Context) {
+	for {
+		var err error
+		select {
+		case <-ctx.Done():
+			return
+		case w := <-l.prefetchQueue:
+			err = l.prefetchNeighbours(ctx, w)
+		case w := <-l.priorityQueue:
+			err = l.withFileVersion(ctx, w, func(j fileVersion) error {
+				_, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerate)
+				return err
+			})
+		}
+		if err != nil && !errors.Is(err, ErrNoThumbnail) {
+			l.cfg.Logger.Debug("no picture ahead of time", "err", err)
+		}
+	}
+}
+
+func (l *Library) withFileVersion(ctx context.Context, w viewRequest, fn func(fileVersion) error) error {
+	c, done := l.acquireSpace(w.fs)
+	defer done()
+	j, err := currentVersion(ctx, c, w.fs, w.path)
+	if err != nil {
+		return err
+	}
+	return fn(j)
+}
+
+// prefetchNeighbours makes the screens of the next photo and of the one before, unless the person has gone on.
+func (l *Library) prefetchNeighbours(ctx context.Context, w viewRequest) error {
+	all, err := l.LoadTimeline(ctx, w.fs)
+	if err != nil {
+		return err
+	}
+	at, ok := all.IndexOf(w.path)
+	for _, i := range []int{at + 1, at - 1} {
+		if !ok || i < 0 || i >= all.Len() || len(l.prefetchQueue) > 0 || all.At(i).IsVideo {
+			continue
+		}
+		err = errors.Join(err, l.withFileVersion(ctx, viewRequest{w.fs, all.At(i).Path}, func(j fileVersion) error {
+			_, err := l.obtainFullScreen(ctx, j, l.scheduler.runBackground, true)
+			return err
+		}))
+	}
+	return err
+}

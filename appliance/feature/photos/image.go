@@ -1,0 +1,112 @@
+package photos
+
+import (
+	"bytes"
+	"context"
+	"image"
+	"image/jpeg"
+
+	"golang.org/x/image/draw"
+	"golang.org/x/image/math/f64"
+
+	"redhen/appliance/feature/photos/thumbstore"
+	"redhen/appliance/media/photometa"
+	"redhen/appliance/media/resample"
+)
+
+const (
+	jpegQuality = 80
+
+	// Pictures that are decoded in this process are small.
+	maxUploadPixels   = 2048 * 2048 // pixels, from a browser
+	maxEmbeddedPixels = 640 * 480   // pixels, inside a photo
+)
+
+// jpegDimensions returns the size of a JPEG, zeros if it is none.
+func jpegDimensions(b []byte) (width, height int) {
+	c, _ := jpeg.DecodeConfig(bytes.NewReader(b))
+	return c.Width, c.Height
+}
+
+// decodeSmallJPEG returns nil for what is no JPEG, or has more than so many pixels.
+func decodeSmallJPEG(b []byte, maxPixels int64) image.Image {
+	if w, h := jpegDimensions(b); w == 0 || h == 0 || int64(w)*int64(h) > maxPixels {
+		return nil
+	}
+	img, err := jpeg.Decode(bytes.NewReader(b))
+	if err != nil {
+		return nil
+	}
+	return img
+}
+
+func encodeJPEG(img image.Image) []byte {
+	var b bytes.Buffer
+	jpeg.Encode(&b, img, &jpeg.Options{Quality: jpegQuality}) // into memory it never fails
+	return b.Bytes()
+}
+
+// fitToThumbnail makes a print of a small picture, which has one of the sizes of package preview.
+func fitToThumbnail(b []byte) ([]byte, error) {
+	if w, h := jpegDimensions(b); w <= MaxThumbnailWidth && h <= ThumbnailHeight {
+		return b, nil
+	}
+	return reencodeAsThumbnail(b)
+}
+
+// reencodeAsThumbnail returns the pixels of a JPEG as a print, and nothing else of it.
+func reencodeAsThumbnail(b []byte) ([]byte, error) {
+	img := decodeSmallJPEG(b, maxUploadPixels)
+	if img == nil || len(b) > maxUploadBytes {
+		return nil, ErrInvalidUpload
+	}
+	w, h := float64(img.Bounds().Dx()), float64(img.Bounds().Dy())
+	scale := min(1, MaxThumbnailWidth/w, ThumbnailHeight/h)
+	out := image.NewRGBA(image.Rect(0, 0, max(1, int(w*scale+0.5)), max(1, int(h*scale+0.5))))
+	draw.CatmullRom.Scale(out, out.Rect, img, img.Bounds(), draw.Src, nil)
+	return encodeJPEG(out), nil
+}
+
+// embeddedThumbnail returns the picture that a photo at this box has inside: upright, and without the
+// black bars that give it another shape. It is nil where there is none, or no print will follow.
+func (j fileVersion) embeddedThumbnail(ctx context.Context) []byte {
+	if e, _ := j.thumbStore().Get(j.Key); e.State == thumbstore.StateUnavailable {
+		return nil
+	}
+	file, err := j.openFile(ctx)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+	if !file.IsLocal() {
+		return nil
+	}
+	meta := photometa.ReadMetadata("", file, file.Info().Size)
+	b := make([]byte, min(meta.Thumbnail.Size, 64<<10))
+	if _, err := file.ReadAt(b, meta.Thumbnail.Offset); err != nil || meta.Width == 0 {
+		return nil
+	}
+	img := decodeSmallJPEG(b, maxEmbeddedPixels)
+	if img == nil {
+		return nil
+	}
+	return encodeJPEG(orientAndCrop(img, resample.ExifOrientation(meta.Orientation), float64(meta.Width)/float64(meta.Height)))
+}
+
+// orientAndCrop turns a picture, and returns the middle of it that has a shape.
+func orientAndCrop(img image.Image, orientation resample.Orientation, aspectRatio float64) image.Image {
+	w, h := float64(img.Bounds().Dx()), float64(img.Bounds().Dy())
+	m := f64.Aff3{1, 0, -w / 2, 0, 1, -h / 2} // about the middle
+	if orientation.Transpose {
+		m, w, h = f64.Aff3{0, 1, -h / 2, 1, 0, -w / 2}, h, w
+	}
+	for row, flip := range []bool{orientation.FlipX, orientation.FlipY} {
+		if flip {
+			m[3*row], m[3*row+1], m[3*row+2] = -m[3*row], -m[3*row+1], -m[3*row+2]
+		}
+	}
+	out := image.NewRGBA(image.Rect(0, 0, max(1, int(min(w, h*aspectRatio))), max(1, int(min(h, w/aspectRatio)))))
+	m[2], m[5] = m[2]+float64(out.Rect.Dx())/2, m[5]+float64(out.Rect.Dy())/2
+	draw.NearestNeighbor.Transform(out, m, img, img.Bounds(), draw.Src, nil)
+	return out
+}

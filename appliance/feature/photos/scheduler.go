@@ -1,0 +1,162 @@
+package photos
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"redhen/appliance/feature/photos/thumbstore"
+	"redhen/appliance/files/space"
+)
+
+func acquireSem(ctx context.Context, sem chan<- struct{}) error {
+	select {
+	case sem <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func releaseSem(sem <-chan struct{}) { <-sem }
+
+// imageKey names one that is made of a version.
+type imageKey struct {
+	space      space.Identity
+	key        thumbstore.Key
+	fullScreen bool // else its print
+}
+
+// errPreempted ends what is done ahead of time, for somebody who waits.
+var errPreempted = errors.New("gave way")
+
+// priorityScheduler lets work that nobody waits for run one at a time, and only while nobody waits for other.
+type priorityScheduler struct {
+	backgroundSem chan struct{} // full while such work runs, or is the next
+
+	mu               sync.Mutex // guards what follows
+	foregroundCount  int
+	foregroundIdle   chan struct{} // closed while waiting is zero
+	backgroundImage  imageKey
+	cancelBackground context.CancelCauseFunc // of running; nil: nothing runs
+}
+
+func newPriorityScheduler() *priorityScheduler {
+	t := &priorityScheduler{backgroundSem: make(chan struct{}, 1), foregroundIdle: make(chan struct{})}
+	close(t.foregroundIdle)
+	return t
+}
+
+// runForeground runs work for somebody who waits. Other work ends for it, unless that makes the same picture.
+func (t *priorityScheduler) runForeground(ctx context.Context, p imageKey, work func(context.Context) error) error {
+	t.mu.Lock()
+	if t.foregroundCount++; t.foregroundCount == 1 {
+		t.foregroundIdle = make(chan struct{})
+	}
+	if t.cancelBackground != nil && t.backgroundImage != p {
+		t.cancelBackground(errPreempted)
+	}
+	t.mu.Unlock()
+	defer func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if t.foregroundCount--; t.foregroundCount == 0 {
+			close(t.foregroundIdle)
+		}
+	}()
+	return work(ctx)
+}
+
+// runBackground runs work when there is time, and again if it had to give way.
+func (t *priorityScheduler) runBackground(ctx context.Context, p imageKey, work func(context.Context) error) error {
+	if err := acquireSem(ctx, t.backgroundSem); err != nil {
+		return err
+	}
+	defer releaseSem(t.backgroundSem)
+	for {
+		attemptCtx, stop := context.WithCancelCause(ctx)
+		err := t.waitForIdle(ctx, p, stop)
+		if err == nil {
+			err = work(attemptCtx)
+		}
+		t.mu.Lock()
+		t.cancelBackground = nil
+		t.mu.Unlock()
+		if stop(nil); err == nil || context.Cause(attemptCtx) != errPreempted {
+			return err
+		}
+	}
+}
+
+// waitForIdle waits until nobody does.
+func (t *priorityScheduler) waitForIdle(ctx context.Context, p imageKey, stop context.CancelCauseFunc) error {
+	for ctx.Err() == nil {
+		t.mu.Lock()
+		idle, foregroundIdle := t.foregroundCount == 0, t.foregroundIdle
+		if idle {
+			t.backgroundImage, t.cancelBackground = p, stop
+		}
+		t.mu.Unlock()
+		if idle {
+			return nil
+		}
+		select {
+		case <-foregroundIdle:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+// What the pictures that are on no shelf may take of the memory.
+const (
+	maxImageCacheBytes   = 8 << 20
+	maxImageCacheEntries = 1024
+)
+
+// lruImageCache keeps the last pictures that are on no shelf: those of screens, and the prints of
+// spaces that are elsewhere.
+type lruImageCache struct {
+	mu         sync.Mutex
+	entries    []cachedImage // the last one used is the last
+	totalBytes int
+}
+
+type cachedImage struct {
+	imageKey
+	jpeg []byte
+}
+
+func (r *lruImageCache) get(p imageKey) (jpeg []byte, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if jpeg, ok = r.removeEntry(p); ok {
+		r.appendEntry(p, jpeg)
+	}
+	return jpeg, ok
+}
+
+func (r *lruImageCache) put(p imageKey, jpeg []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.removeEntry(p)
+	r.appendEntry(p, jpeg)
+	for r.totalBytes > maxImageCacheBytes || len(r.entries) > maxImageCacheEntries {
+		r.removeEntry(r.entries[0].imageKey)
+	}
+}
+
+func (r *lruImageCache) appendEntry(p imageKey, jpeg []byte) {
+	r.entries, r.totalBytes = append(r.entries, cachedImage{p, jpeg}), r.totalBytes+len(jpeg)
+}
+
+func (r *lruImageCache) removeEntry(p imageKey) ([]byte, bool) {
+	i := slices.IndexFunc(r.entries, func(k cachedImage) bool { return k.key == p.key && k.imageKey == p })
+	if i < 0 {
+		return nil, false
+	}
+	jpeg := r.entries[i].jpeg
+	r.entries, r.totalBytes = slices.Delete(r.entries, i, i+1), r.totalBytes-len(jpeg)
+	return jpeg, true
+}

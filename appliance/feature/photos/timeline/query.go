@@ -1,0 +1,168 @@
+package timeline
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/media/photometa"
+	"redhen/provision/text/collation"
+)
+
+// Filter says which moments are wanted: those that fit all of it. Zero fits all.
+type Filter struct {
+	OnlyFavourites, OnlyVideos bool
+	// Year and Month go alone, too: July of any year.
+	Year  int
+	Month time.Month
+	// SearchText must all be in the path of the photo or of a copy, in any order and whatever the accents.
+	SearchText string
+}
+
+// Where returns the moments that fit a filter, in their order.
+func (o *Timeline) Where(f Filter) *Timeline {
+	if f == (Filter{}) {
+		return o
+	}
+	matched, selected := o.index.matchPaths(collation.ParseQuery(f.SearchText)), []int32{}
+	for i := range o.Len() {
+		if at := o.unfilteredIndex(i); f.matches(o.itemAt(i)) && (matched == nil || matched[at]) {
+			selected = append(selected, at)
+		}
+	}
+	return newTimeline(o.index, selected)
+}
+
+func (f Filter) matches(m *gridItem) bool {
+	year, month, _ := time.Unix(m.takenUnix, 0).UTC().Date()
+	return (m.starred || !f.OnlyFavourites) && (m.primaryFile().resolve().kind == photometa.Video || !f.OnlyVideos) &&
+		cmp.Or(f.Year, year) == year && cmp.Or(f.Month, month) == month
+}
+
+// matchPaths says for each moment whether one of its files has the words; nil when there are none.
+func (w *photoIndex) matchPaths(words collation.Query) []bool {
+	if words.IsEmpty() {
+		return nil
+	}
+	matched := make([]bool, len(w.items))
+	for f, first := range w.firstFileIndex {
+		for i, x := range f.files {
+			if at := w.itemOfFile[int(first)+i]; !matched[at] {
+				matched[at] = words.Matches(f.path + "/" + x.name)
+			}
+		}
+	}
+	return matched
+}
+
+// ThisWeekInPastYears returns up to n moments of the seven days around now in earlier years, the newest
+// first. The years take turns, and each gives its favourites first, then some of all its days.
+// A photo whose date is only that of its file is none of them.
+func (o *Timeline) ThisWeekInPastYears(now time.Time, n int) []Photo {
+	var years [][]int
+	for year := now.Year() - 1; len(o.months) > 0 && year >= o.months[len(o.months)-1].Year-1; year-- { // a week may reach into the next year
+		if week := o.itemsInWeek(now, year); len(week) > 0 {
+			years = append(years, week)
+		}
+	}
+	var chosen []int
+	for i, share := range allocateSlots(years, n) {
+		chosen = append(chosen, o.sampleItems(years[i], share)...)
+	}
+	slices.Sort(chosen)
+	list := make([]Photo, len(chosen))
+	for i, at := range chosen {
+		list[i] = o.At(at)
+	}
+	return list
+}
+
+// itemsInWeek returns the moments around the day of now in a year.
+func (o *Timeline) itemsInWeek(now time.Time, year int) (week []int) {
+	day := time.Date(year, now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
+	for i, end := o.IndexBefore(day.AddDate(0, 0, 4)), o.IndexBefore(day.AddDate(0, 0, -3)); i < end; i++ {
+		if o.itemAt(i).dateSource != DateFromModTime {
+			week = append(week, i)
+		}
+	}
+	return week
+}
+
+// allocateSlots deals n places out to the years.
+func allocateSlots(years [][]int, n int) []int {
+	slots := make([]int, len(years))
+	for more := true; more; {
+		more = false
+		for i := range years {
+			if n > 0 && slots[i] < len(years[i]) {
+				slots[i], n, more = slots[i]+1, n-1, true
+			}
+		}
+	}
+	return slots
+}
+
+// sampleItems takes n of some moments.
+func (o *Timeline) sampleItems(from []int, n int) (chosen []int) {
+	for _, starred := range []bool{true, false} {
+		some := slices.DeleteFunc(slices.Clone(from), func(i int) bool { return o.itemAt(i).starred != starred })
+		take := min(n-len(chosen), len(some))
+		for i := range take {
+			chosen = append(chosen, some[(2*i+1)*len(some)/(2*take)])
+		}
+	}
+	return chosen
+}
+
+// DuplicateGroup is files with equal bytes.
+type DuplicateGroup struct {
+	// Paths has first the one that is shown.
+	Paths []string
+	// Size is that of each, in bytes.
+	Size int64
+}
+
+// Duplicates returns the groups of which the order shows a file, those that count most first,
+// and the bytes of all but the first of each. They count for the size of the space; a disk
+// has equal bytes once.
+func (o *Timeline) Duplicates() (groups []DuplicateGroup, bytes int64) {
+	wastedBytes := func(g DuplicateGroup) int64 { return g.Size * int64(len(g.Paths)-1) }
+	for _, duplicates := range o.index.duplicateGroups {
+		g := DuplicateGroup{Size: duplicates[0].resolve().size}
+		for _, r := range duplicates {
+			g.Paths = append(g.Paths, r.dir.fileAt(r.fileIndex).Path)
+		}
+		if _, shown := o.IndexOf(g.Paths[0]); shown {
+			groups, bytes = append(groups, g), bytes+wastedBytes(g)
+		}
+	}
+	slices.SortFunc(groups, func(a, b DuplicateGroup) int {
+		return cmp.Or(cmp.Compare(wastedBytes(b), wastedBytes(a)), strings.Compare(a.Paths[0], b.Paths[0]))
+	})
+	return groups, bytes
+}
+
+// ItemPaths returns the paths of all files that the moment of a path shows: the photo, its film,
+// its raw file, and the copies of them. Who removes a moment removes these.
+func (o *Timeline) ItemPaths(path string) []string { return o.collectPaths(path, false) }
+
+// FavouritePaths returns those of them that have a heart.
+func (o *Timeline) FavouritePaths(path string) []string { return o.collectPaths(path, true) }
+
+func (o *Timeline) collectPaths(path string, onlyStarred bool) (paths []string) {
+	r, ok := o.index.findFile(path)
+	if !ok {
+		return nil
+	}
+	at := o.index.itemOfFile[o.index.globalIndex(r)]
+	for f, first := range o.index.firstFileIndex {
+		for i := range int32(len(f.files)) {
+			if o.index.itemOfFile[first+i] == at && (f.files[i].starred || !onlyStarred) {
+				paths = append(paths, f.fileAt(i).Path)
+			}
+		}
+	}
+	slices.Sort(paths)
+	return paths
+}

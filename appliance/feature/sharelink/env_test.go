@@ -1,0 +1,182 @@
+//go:build !race || long
+
+package sharelink_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"html"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/phototest"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/p2ptest"
+)
+
+// testEnv is some houses, and an album of Ada's.
+type testEnv struct {
+	*appliancetest.Env
+	t               *testing.T
+	oak, mill, hill *appliancetest.Box
+	ada             ident.AccountID
+	albumName       string
+}
+
+// simulatedNow is a time that a clock may show: that of a simulation begins in 2000, as if it was never set.
+func simulatedNow() time.Time { return time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC) }
+
+func runInCircle(t *testing.T, houses int, fn func(*testEnv)) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(simulatedNow()))
+		fn(newCircleEnv(t, houses))
+	})
+}
+
+func newEmptyEnv(t *testing.T) *testEnv {
+	return &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})}
+}
+
+func newCircleEnv(t *testing.T, houses int) *testEnv {
+	c := newEmptyEnv(t)
+	c.oak = c.StartBox("oak", "Oak Street", c.Net.AddMachine())
+	c.oak.CreateCircle("Henhouse", "ada")
+	if houses > 1 {
+		c.mill = c.StartBox("mill", "Mill Lane", c.Net.AddMachine())
+		c.mill.Join(c.oak, "bert")
+	}
+	if houses > 2 {
+		c.hill = c.StartBox("hill", "Hill Top", c.Net.AddMachine())
+		c.hill.Join(c.oak, "carl")
+	}
+	c.WaitUntil("the level has risen", 10*time.Minute, func() bool { return c.oak.Node().Level() >= sharelink.MinFormatLevel })
+	account, err := c.oak.Circle().Account("ada")
+	c.must(err)
+	a, err := c.oak.Albums().CreateAlbum(t.Context(), account.ID, album.CreateOptions{Title: "Wedding <b>"})
+	c.must(err)
+	c.ada, c.albumName = account.ID, a.Name
+	c.putFile(c.albumName, "/one.jpg", testPhoto(1))
+	c.WaitForReplication(houses, 5*time.Minute)
+	return c
+}
+
+func (c *testEnv) must(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func testPhoto(seed int) []byte {
+	return phototest.Photo{Seed: seed, TakenAt: simulatedNow().Add(-time.Duration(seed) * time.Hour)}.JPEG()
+}
+
+// readSampleWithSecrets returns a file that has the word SECRET where its place and its owner stand.
+func (c *testEnv) readSampleWithSecrets(name string) []byte {
+	b, err := os.ReadFile("../../media/redact/testdata/" + name)
+	c.must(err)
+	return b
+}
+
+func (c *testEnv) openSpace(at *appliancetest.Box, name string) *space.FS {
+	c.t.Helper()
+	fs, err := at.Space(c.t.Context(), c.ada, name)
+	c.must(err)
+	return fs
+}
+
+func (c *testEnv) putFile(name, path string, body []byte) {
+	c.t.Helper()
+	fs := c.openSpace(c.oak, name)
+	dir, _ := space.Split(path)
+	_, err := fs.EnsureFolder(c.t.Context(), dir)
+	c.must(err)
+	_, err = fs.Put(c.t.Context(), path, bytes.NewReader(body), space.PutOptions{})
+	c.must(err)
+}
+
+// testLink is a link: the address that it opens, and its page for Ada.
+type testLink struct{ publicURL, manageURL string }
+
+// createLink makes one by the pages; fields come before those of a plain link to the album.
+func (c *testEnv) createLink(ada *appliancetest.Browser, fields ...string) testLink {
+	c.t.Helper()
+	p := ada.Post("/links/new", append(fields, "space", c.albumName, "look", "on")...)
+	return testLink{c.findMatches(p, `>http://localhost(/s/[a-z2-7]{26})</textarea>`)[0], p.Path}
+}
+
+// findMatches returns what the group of a pattern matches on a page, at least once.
+func (c *testEnv) findMatches(p appliancetest.Response, pattern string) (found []string) {
+	c.t.Helper()
+	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(p.Body, -1) {
+		found = append(found, html.UnescapeString(m[1]))
+	}
+	if len(found) == 0 {
+		c.t.Fatalf("no %s at %s (%d):\n%s", pattern, p.Path, p.Status, pageText(p))
+	}
+	return found
+}
+
+var htmlTagPattern = regexp.MustCompile(`(<[^>]*>|\s)+`)
+
+func pageText(p appliancetest.Response) string {
+	return html.UnescapeString(htmlTagPattern.ReplaceAllString(p.Body, " "))
+}
+
+func (c *testEnv) assertPage(p appliancetest.Response, status int, wants ...string) {
+	c.t.Helper()
+	for _, want := range append(wants, "") {
+		if p.Status != status || !strings.Contains(pageText(p), want) {
+			c.t.Fatalf("%s: %d, want %d and %q:\n%.1500s", p.Path, p.Status, status, want, pageText(p))
+		}
+	}
+}
+
+// assertOpens has a browser that never saw the circle take the first photo of a link at each box.
+func (c *testEnv) assertOpens(l testLink, boxes ...*appliancetest.Box) {
+	c.t.Helper()
+	for _, b := range boxes {
+		br := b.NewBrowser()
+		photoPage := br.Get(c.findMatches(br.Get(l.publicURL), `href="([^"]*/photo/[^"]*)"`)[0])
+		if got := br.Get(c.findMatches(photoPage, `href="([^"]*/get/[^"]*)"`)[0]); got.Status != 200 || len(got.Body) != len(testPhoto(1)) {
+			c.t.Fatalf("at %s: %d, %d bytes", b.Name, got.Status, len(got.Body))
+		}
+	}
+}
+
+func (c *testEnv) assertGone(l testLink, boxes ...*appliancetest.Box) {
+	c.t.Helper()
+	for _, b := range boxes {
+		c.assertPage(b.NewBrowser().Get(l.publicURL), 404, "does not open any more")
+	}
+}
+
+func (c *testEnv) assertSuspended(l testLink, at *appliancetest.Box, reason string) {
+	c.t.Helper()
+	c.assertPage(at.NewBrowser().Get(l.publicURL), 503, "This link rests just now.", reason)
+}
+
+// unzip returns the files of a zip by their names.
+func (c *testEnv) unzip(p appliancetest.Response) map[string]string {
+	c.t.Helper()
+	z, err := zip.NewReader(strings.NewReader(p.Body), int64(len(p.Body)))
+	c.must(err)
+	files := map[string]string{}
+	for _, f := range z.File {
+		r, err := f.Open()
+		c.must(err)
+		b, err := io.ReadAll(r)
+		c.must(err)
+		files[f.Name] = string(b)
+	}
+	return files
+}

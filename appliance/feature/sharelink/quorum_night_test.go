@@ -1,0 +1,32 @@
+//go:build night
+
+package sharelink_test
+
+import (
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/sharelink"
+)
+
+// Rule: of two houses the one that is left opens a link for an hour, and again when the other is known to be gone.
+func TestLink_SuspendedAfterLosingOneOfTwoHouses(t *testing.T) {
+	runInCircle(t, 2, func(c *testEnv) {
+		ada := c.oak.LoggedInBrowser("ada")
+		l := c.createLink(ada)
+		time.Sleep(5 * time.Minute) // nobody looks
+		c.oak.Destroy()
+		time.Sleep(sharelink.MaxTimeWithoutQuorum - 3*time.Minute)
+		c.assertOpens(l, c.mill)
+		time.Sleep(3 * time.Minute)
+		c.assertSuspended(l, c.mill, noQuorumMessage)
+		ada.TargetBox = c.mill
+		c.assertPage(ada.Get("/links"), 200, "Links rest at this house")
+		c.assertPage(ada.Get("/links/new?space="+c.albumName), 200, "Too few houses are in reach")
+
+		c.must(c.mill.Circle().TakeOver(c.t.Context(), []string{"Oak Street"}, "bert", appliancetest.PasswordFor("bert")))
+		c.WaitUntil("it opens", time.Minute, func() bool { return c.mill.NewBrowser().Get(l.publicURL).Status == 200 })
+		c.assertOpens(l, c.mill)
+	})
+}

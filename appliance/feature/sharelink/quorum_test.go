@@ -1,0 +1,134 @@
+//go:build !race || long
+
+package sharelink_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/feature/sharelink"
+	"redhen/provision/testtier"
+)
+
+const (
+	noQuorumMessage    = "has lost touch with the others"
+	timeUnknownMessage = "does not know what day it is"
+)
+
+// Rule: of three houses the two that are left open a link at once and for good, until its end or one press.
+func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
+	runInCircle(t, 3, func(c *testEnv) {
+		ada := c.oak.LoggedInBrowser("ada")
+		lasting, short := c.createLink(ada), c.createLink(ada)
+		c.assertOpens(lasting, c.hill) // in the moment in which it is made
+		list, err := c.oak.ShareLinks().ListForUser(c.ada)
+		if c.must(err); time.Until(time.UnixMilli(list[0].ExpiresAt)).Round(time.Minute) != 30*24*time.Hour {
+			c.t.Errorf("it ends at %v", time.UnixMilli(list[0].ExpiresAt))
+		}
+		c.must(c.oak.ShareLinks().Update(c.t.Context(), c.ada, list[0].Hash, sharelink.Settings{AllowView: true, Lifetime: time.Minute}, false))
+
+		c.oak.Destroy()
+		c.assertOpens(lasting, c.mill, c.hill)
+		c.assertOpens(short, c.mill, c.hill)
+		time.Sleep(time.Minute)
+		c.assertGone(short, c.mill, c.hill)
+		if testtier.Night {
+			time.Sleep(sharelink.MaxTimeWithoutQuorum)
+		}
+		c.assertOpens(lasting, c.mill, c.hill)
+
+		ada.TargetBox = c.mill // which never saw the key
+		c.assertPage(ada.Get("/links"), 200, "Opens until", "Ended on")
+		c.assertPage(ada.Get(lasting.manageURL), 200, lasting.publicURL)
+		c.assertPage(ada.Post(lasting.manageURL+"/end"), 200, "The link has ended.")
+		c.assertGone(lasting, c.hill, c.mill)
+	})
+}
+
+// Rule: a box that has just made a link has heard a majority, whatever comes of its next question.
+func TestCreate_CountsAsQuorumContact(t *testing.T) {
+	runInCircle(t, 2, func(c *testEnv) {
+		done := make(chan error, 1)
+		go func() {
+			_, err := c.mill.ShareLinks().Create(c.t.Context(), c.ada, sharelink.CreateOptions{Settings: sharelink.Settings{AllowView: true}, Space: c.albumName, Path: "/", IdempotencyKey: "first"})
+			done <- err
+		}()
+		for list := []sharelink.Link(nil); len(list) == 0 && len(done) == 0; list, _ = c.mill.ShareLinks().ListForUser(c.ada) {
+			time.Sleep(5 * time.Millisecond)
+		}
+		c.mill.Machine.SetUnplugged(true)
+		if c.must(<-done); c.mill.ShareLinks().IsSuspended(c.t.Context()) {
+			c.t.Error("it rests")
+		}
+	})
+}
+
+// Rule: what was ended opens nowhere after an hour, and a restart does not renew the hour. What
+// was ended at a house that is apart is ended everywhere when that is back, also after a power cut.
+func TestRevoke_DuringPartition(t *testing.T) {
+	runInCircle(t, 3, func(c *testEnv) {
+		ada := c.oak.LoggedInBrowser("ada")
+		revokedAtOak, revokedAtHill, third, fourth := c.createLink(ada), c.createLink(ada), c.createLink(ada), c.createLink(ada)
+
+		c.hill.Stop()
+		c.assertPage(ada.Post(fourth.manageURL+"/end"), 200, "The link has ended.")
+		c.hill.Start()
+		c.WaitUntil("it has caught up", time.Minute, func() bool {
+			status := c.hill.NewBrowser().Get(fourth.publicURL).Status
+			if status == 200 {
+				c.t.Fatal("it opens at a box that has just started")
+			}
+			return status == 404
+		})
+
+		c.hill.Machine.SetUnplugged(true)
+		c.assertPage(ada.Post(revokedAtOak.manageURL+"/end"), 200, "The link has ended.")
+		c.assertGone(revokedAtOak, c.oak, c.mill)
+		c.assertOpens(revokedAtOak, c.hill)
+		ada.TargetBox = c.hill
+		c.assertPage(ada.Post(revokedAtHill.manageURL+"/end"), 200, "ended at this house only", "it may still open there")
+		c.assertGone(revokedAtHill, c.hill)
+		c.assertOpens(revokedAtHill, c.oak)
+
+		c.hill.Crash()
+		c.hill.Start()
+		c.hill.Machine.SetUnplugged(true)
+		c.assertSuspended(revokedAtOak, c.hill, noQuorumMessage)
+		c.assertGone(revokedAtHill, c.hill)
+
+		c.hill.Machine.SetUnplugged(false)
+		c.WaitUntil("the others have heard", 5*time.Minute, func() bool { return c.oak.NewBrowser().Get(revokedAtHill.publicURL).Status == 404 })
+		c.assertGone(revokedAtOak, c.hill)
+		c.assertOpens(third, c.hill)
+	})
+}
+
+// Rule: a box that does not know the time opens no link that has an end, and the others as ever.
+func TestLink_ExpiringLinkNeedsTrustedClock(t *testing.T) {
+	disk := filepath.Join(t.TempDir(), "oak")
+	var expiring, lasting testLink
+	var album string
+	runInCircle(t, 1, func(c *testEnv) {
+		ada := c.oak.LoggedInBrowser("ada")
+		expiring, lasting, album = c.createLink(ada), c.createLink(ada, "end", "never"), c.albumName
+		c.oak.Stop()
+		c.must(os.CopyFS(disk, os.DirFS(c.oak.StateDir)))
+	})
+	for _, clock := range []time.Time{{}, simulatedNow().AddDate(0, 0, -1)} { // never set, and behind
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(clock))
+			c := newEmptyEnv(t)
+			oak := c.AddStoppedBox("oak", "Oak Street", c.Net.AddMachine())
+			c.must(os.CopyFS(oak.StateDir, os.DirFS(disk)))
+			oak.Start()
+			c.WaitUntil("it opens", time.Minute, func() bool { return oak.NewBrowser().Get(lasting.publicURL).Status == 200 })
+			c.assertSuspended(expiring, oak, timeUnknownMessage)
+			if clock.IsZero() {
+				c.assertPage(oak.LoggedInBrowser("ada").Post("/links/new", "space", album, "look", "on"), 422, timeUnknownMessage)
+			}
+		})
+	}
+}

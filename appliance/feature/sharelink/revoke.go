@@ -1,0 +1,126 @@
+package sharelink
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Revoke ends a link for good. Everywhere is false when too few houses are in reach: then it is ended at this
+// box, also over a restart, and at the others as soon as they are. One that has ended already is no fault.
+func (l *Manager) Revoke(ctx context.Context, user ident.AccountID, hash KeyHash) (everywhere bool, err error) {
+	k, err := l.Get(user, hash)
+	if errors.Is(err, ErrLinkGone) {
+		return true, nil
+	} else if err != nil {
+		return false, err
+	}
+	return l.revoke(ctx, k)
+}
+
+func (l *Manager) revoke(ctx context.Context, k Link) (everywhere bool, err error) {
+	drop := circlestate.DropLink{Space: k.Space, Hash: k.Hash}
+	if l.commitCommand(ctx, circlestate.Command{DropLink: &drop}) == nil {
+		return true, waitForPropagation(ctx)
+	}
+	return false, l.revocations.add(drop)
+}
+
+// flushRevocations reports whether the circle knows of all that were ended here.
+func (l *Manager) flushRevocations(ctx context.Context) bool {
+	for _, drop := range l.revocations.all() {
+		attemptCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
+		err := l.commitCommand(attemptCtx, circlestate.Command{DropLink: &drop})
+		cancel()
+		if err == nil || errors.Is(err, space.ErrNotFound) { // its space is gone
+			err = l.revocations.remove(drop)
+		}
+		if err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// The file has, for each, the space (8 bytes, big-endian) and the hash.
+const (
+	revocationRecordSize  = 8 + len(KeyHash{})
+	maxPendingRevocations = 1 << 14
+)
+
+// revocationQueue are the links that were ended at this box while the circle could not decide.
+type revocationQueue struct {
+	path  string
+	added chan struct{} // capacity 1
+
+	mu      sync.Mutex // guards list, and is held while the file is written
+	pending []circlestate.DropLink
+}
+
+func openRevocationQueue(file string, log *slog.Logger) *revocationQueue {
+	e := &revocationQueue{path: file, added: make(chan struct{}, 1)}
+	b, err := atomicfile.ReadWithBackup(file, int64(maxPendingRevocations*revocationRecordSize))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("the links that were ended here cannot be read", "err", err)
+	}
+	for ; len(b) >= revocationRecordSize; b = b[revocationRecordSize:] {
+		e.pending = append(e.pending, circlestate.DropLink{Space: ident.ShardID(binary.BigEndian.Uint64(b)), Hash: KeyHash(b[8:])})
+	}
+	return e
+}
+
+func (e *revocationQueue) all() []circlestate.DropLink {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.pending
+}
+
+func (e *revocationQueue) contains(hash KeyHash) bool {
+	return slices.ContainsFunc(e.all(), func(d circlestate.DropLink) bool { return d.Hash == hash })
+}
+
+func (e *revocationQueue) add(drop circlestate.DropLink) error {
+	err := e.update(drop, drop)
+	select {
+	case e.added <- struct{}{}:
+	default:
+	}
+	return err
+}
+
+func (e *revocationQueue) remove(drop circlestate.DropLink) error { return e.update(drop) }
+
+// update takes one off the list, and puts others on it.
+func (e *revocationQueue) update(toRemove circlestate.DropLink, toAdd ...circlestate.DropLink) (err error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	list := append(slices.DeleteFunc(slices.Clone(e.pending), func(d circlestate.DropLink) bool { return d == toRemove }), toAdd...)
+	var b []byte
+	for _, d := range list {
+		b = append(binary.BigEndian.AppendUint64(b, uint64(d.Space)), d.Hash[:]...)
+	}
+	switch {
+	case len(list) > maxPendingRevocations:
+		return space.ErrLimitExceeded
+	case len(list) == 0:
+		err = atomicfile.RemoveWithBackup(e.path)
+	default:
+		err = atomicfile.WriteWithBackup(e.path, b)
+	}
+	if err != nil {
+		return fmt.Errorf("note an ended link: %w", err)
+	}
+	e.pending = list
+	return nil
+}

@@ -1,0 +1,134 @@
+package draft
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"path"
+	"slices"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/space"
+)
+
+// mergeBase is what was published when a draft was begun, by the names of the files. By it a change
+// in site.PublicDir is told from one in the draft.
+type mergeBase map[string]versionPair
+
+// versionPair is the version of a published file and that of its copy in the draft, which is empty when it got none.
+type versionPair [2]string
+
+func mergeBasePath(draft space.Info) string { return site.WorkPrefix + draft.NodeID.String() + ".json" }
+
+// saveMergeBase stores the base of a folder that is to be the draft.
+func (d Publisher) saveMergeBase(ctx context.Context, staged, public folderTree, copied bool) error {
+	b := mergeBase{}
+	for name := range public.files {
+		versions := versionPair{public.fileVersion(name)}
+		if copied {
+			versions[1] = staged.fileVersion(name)
+		}
+		b[name] = versions
+	}
+	_, err := d.fs.Put(ctx, mergeBasePath(staged.root), bytes.NewReader(marshalJSON(b)), space.PutOptions{})
+	return err
+}
+
+// loadMergeBase returns the base of a draft. One that a file manager made has none: it stands for the files that are older than it.
+func (d Publisher) loadMergeBase(ctx context.Context, draft, public folderTree) (mergeBase, error) {
+	b := mergeBase{}
+	file, err := d.fs.Open(ctx, mergeBasePath(draft.root))
+	if err == nil {
+		defer file.Close()
+		var text []byte
+		if text, err = io.ReadAll(file); err == nil && json.Unmarshal(text, &b) == nil && b != nil {
+			return b, nil
+		}
+	}
+	if err != nil && !errors.Is(err, space.ErrNotFound) && !errors.Is(err, space.ErrContentUnavailable) {
+		return nil, err
+	}
+	b = mergeBase{}
+	for name, info := range public.files {
+		if !info.Created.After(draft.root.Created) {
+			b[name] = versionPair{public.fileVersion(name)}
+		}
+	}
+	return b, nil
+}
+
+// mergeChanges does in mine what was done in theirs since the base, to the files that mine has left alone. The base follows.
+func (d Publisher) mergeChanges(ctx context.Context, b mergeBase, theirs, mine folderTree, r *Result) error {
+	changed, err := d.findChangesToMerge(ctx, b, theirs, mine, r)
+	if err != nil {
+		return err
+	}
+	type outcome struct {
+		name, version string
+		blocked       bool
+	}
+	all := make([]*outcome, len(changed))
+	for i, name := range changed {
+		all[i] = &outcome{name: name}
+	}
+	err = forEachConcurrently(ctx, all, func(ctx context.Context, o *outcome) (err error) {
+		o.version, err = d.mergeFile(ctx, theirs, mine, o.name)
+		o.blocked = errors.Is(err, space.ErrNameCollision) || errors.Is(err, space.ErrNotDirectory) || errors.Is(err, space.ErrIsDirectory)
+		if o.blocked {
+			return nil
+		}
+		return err
+	})
+	for _, o := range all {
+		if b[o.name] = (versionPair{theirs.fileVersion(o.name), o.version}); o.blocked {
+			r.Overwritten = append(r.Overwritten, o.name)
+		} else {
+			r.Merged = append(r.Merged, o.name)
+		}
+	}
+	return err
+}
+
+// findChangesToMerge returns the names that are to be carried, and tells of those that both have changed.
+func (d Publisher) findChangesToMerge(ctx context.Context, b mergeBase, theirs, mine folderTree, r *Result) (changed []string, err error) {
+	names := slices.AppendSeq(theirs.sortedNames(), maps.Keys(b))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		was := b[name]
+		if was[0] == theirs.fileVersion(name) {
+			continue
+		}
+		same, err := d.haveSameContent(ctx, theirs, mine, name)
+		switch {
+		case err != nil:
+			return nil, err
+		case same:
+			b[name] = versionPair{theirs.fileVersion(name), mine.fileVersion(name)}
+		case was[1] == mine.fileVersion(name) && (was[1] != "" || was[0] == ""):
+			changed = append(changed, name)
+		default:
+			b[name] = versionPair{theirs.fileVersion(name), was[1]}
+			r.Overwritten = append(r.Overwritten, name)
+		}
+	}
+	return changed, nil
+}
+
+// mergeFile makes a file of mine what it is in theirs, and returns its version.
+func (d Publisher) mergeFile(ctx context.Context, theirs, mine folderTree, name string) (string, error) {
+	if theirs.fileVersion(name) == "" {
+		_, err := d.fs.Remove(ctx, mine.fullPath(name), space.WriteOptions{})
+		return "", ignoreError(err, space.ErrNotFound)
+	}
+	if slices.Contains(mine.dirs, name) {
+		return "", space.ErrIsDirectory
+	}
+	if err := d.createFolders(ctx, mine.path, []string{path.Dir(name)}); err != nil {
+		return "", err
+	}
+	a, err := d.fs.Copy(ctx, theirs.fullPath(name), mine.fullPath(name), space.CopyOptions{Overwrite: true})
+	return versionOf(a.Info), ignoreError(err, space.ErrNotFound)
+}

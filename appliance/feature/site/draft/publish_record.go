@@ -1,0 +1,125 @@
+package draft
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"strconv"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// Properties of a published folder, in JSON. They travel with it, so they change in the same step as the pages.
+const (
+	publishRecordProp = "redhen:published"
+	originProp        = "redhen:origin"
+)
+
+// publishRecord says how a folder came to be published.
+type publishRecord struct {
+	By       ident.AccountID `json:"by"`
+	AtMillis int64           `json:"at"` // Unix milliseconds
+	// PreviousNode is the node of the folder that it replaced, in hex.
+	PreviousNode string `json:"before,omitempty"`
+	WasEmpty     bool   `json:"wasEmpty,omitempty"`
+	// IsUndo says that it came back, and Of what the mark of the site was then.
+	IsUndo      bool   `json:"undo,omitempty"`
+	UndoneToken string `json:"of,omitempty"`
+}
+
+func readPublishRecord(top space.Info) (s publishRecord) {
+	if json.Unmarshal(top.Props[publishRecordProp], &s) != nil {
+		return publishRecord{}
+	}
+	return s
+}
+
+func (s publishRecord) publishedAt() time.Time {
+	if s.AtMillis == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(s.AtMillis)
+}
+
+func versionTokenOf(top space.Info) string {
+	return top.NodeID.String() + "-" + strconv.FormatInt(readPublishRecord(top).AtMillis, 36)
+}
+
+// writePublishRecord notes on a folder that it is about to replace what is published, and on that, that it is replaced.
+func (d Publisher) writePublishRecord(ctx context.Context, p string, public folderTree, undo bool) error {
+	s := publishRecord{By: d.fs.Account(), AtMillis: time.Now().UnixMilli(), WasEmpty: len(public.files) == 0, IsUndo: undo}
+	if last := readPublishRecord(public.root).AtMillis; s.AtMillis <= last && last-s.AtMillis < 1000 { // so that no mark comes twice
+		s.AtMillis = last + 1
+	}
+	if undo {
+		s.UndoneToken = versionTokenOf(public.root)
+	}
+	var both errgroup.Group
+	if public.exists() {
+		s.PreviousNode = public.root.NodeID.String()
+		both.Go(func() error {
+			return ignoreError(d.setProps(ctx, public.path, map[string][]byte{site.ReplacedProp: {'1'}}), space.ErrNotFound)
+		})
+	}
+	both.Go(func() error {
+		return d.setProps(ctx, p, map[string][]byte{publishRecordProp: marshalJSON(s), site.ReplacedProp: nil})
+	})
+	return both.Wait()
+}
+
+func (d Publisher) setProps(ctx context.Context, p string, props map[string][]byte) error {
+	_, err := d.fs.SetProps(ctx, p, props, space.WriteOptions{})
+	return err
+}
+
+func marshalJSON(v any) []byte {
+	b, _ := json.Marshal(v) // our values have only texts and numbers
+	return b
+}
+
+func parseNodeID(text string) (n catalog.NodeID, ok bool) {
+	b, err := hex.DecodeString(text)
+	copy(n[:], b)
+	return n, err == nil && len(b) == len(n) && n != catalog.Root
+}
+
+// canRestore reports whether a folder that was published can come back whole.
+func (d Publisher) canRestore(ctx context.Context, before string) (bool, error) {
+	node, ok := parseNodeID(before)
+	if !ok {
+		return false, nil
+	}
+	if at, err := d.fs.Locate(ctx, node[:]); err == nil { // an Undo broke off
+		return at.Path != site.PublicDir, nil
+	}
+	trashed, err := d.findInTrash(ctx, node)
+	if errors.Is(err, space.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil && trashed.PurgedFiles == 0, err
+}
+
+// findInTrash finds something among the removed.
+func (d Publisher) findInTrash(ctx context.Context, node catalog.NodeID) (space.TrashItem, error) {
+	for cursor := ""; ; {
+		rows, next, err := d.fs.ListTrash(ctx, cursor, 500)
+		if err != nil {
+			return space.TrashItem{}, err
+		}
+		for _, row := range rows {
+			if row.NodeID == node {
+				return row, nil
+			}
+		}
+		if cursor = next; cursor == "" {
+			return space.TrashItem{}, space.ErrNotFound
+		}
+	}
+}

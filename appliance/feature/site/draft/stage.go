@@ -1,0 +1,193 @@
+package draft
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/space"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/manifest"
+)
+
+const (
+	// maxStagingAge is longer than a whole site takes over a slow line.
+	maxStagingAge = 12 * time.Hour
+	// cleanupTimeout is how long a failed step tries to leave nothing behind. What stays goes when it is stale.
+	cleanupTimeout = 3 * time.Second
+)
+
+// ReplaceDraft makes the draft of a source. A draft that is there is removed, but only when the new one is whole.
+func (d Publisher) ReplaceDraft(ctx context.Context, src Source) (Result, error) {
+	ctx = site.WithWorkAccess(ctx)
+	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error { return d.stageDraft(ctx, b.pages, r) })
+}
+
+// PublishSource publishes a source in the place of all that visitors get. Records and the draft stay.
+func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error) {
+	ctx = site.WithPublishing(ctx)
+	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error {
+		err := d.withStagedFolder(ctx, b.pages, func(staged folderTree) error { return d.publishFolder(ctx, publishOp{folder: staged}, r) })
+		if err == nil && r.Unchanged && b.pages.origin != nil {
+			err = d.setProps(ctx, site.PublicDir, map[string][]byte{originProp: b.pages.origin})
+		}
+		if _, errNext := d.fs.Stat(ctx, site.DraftDir); err == nil && len(b.draft.files) > 0 && errors.Is(errNext, space.ErrNotFound) {
+			err = d.stageDraft(ctx, b.draft, &Result{})
+		}
+		return err
+	})
+}
+
+// withSource reads a source and brings its records back, before the pages that show them.
+func (d Publisher) withSource(ctx context.Context, src Source, use func(*sourceContents, *Result) error) (r Result, err error) {
+	ctx, cancel := context.WithCancel(ctx) // ends what the source has open
+	defer cancel()
+	b, err := src.read(ctx, d.fs)
+	if err != nil {
+		return r, err
+	}
+	r.SkippedHidden, r.RestoredRecords = b.skippedHidden, len(filesUnder(b.records.files, site.DataDir[1:]))
+	if err = d.writePlan(ctx, "/", b.records); err == nil {
+		err = use(b, &r)
+	}
+	r.SkippedUnredactable = b.unredactable.sorted()
+	return r, err
+}
+
+func (d Publisher) stageDraft(ctx context.Context, p folderPlan, r *Result) error {
+	public, err := d.readTree(ctx, site.PublicDir)
+	if err != nil {
+		return err
+	}
+	return d.withStagedFolder(ctx, p, func(staged folderTree) error {
+		if err := d.saveMergeBase(ctx, staged, public, false); err != nil {
+			return err
+		}
+		staged.fillResult(r)
+		a, err := d.forceMove(ctx, staged.path, site.DraftDir)
+		r.Copies = a.Copies
+		return err
+	})
+}
+
+// folderPlan is what a folder is to have.
+type folderPlan struct {
+	files  []plannedFile
+	dirs   []string // may lack those that have files
+	origin []byte   // the value of originProp
+}
+
+// plannedFile is one of a plan.
+type plannedFile struct {
+	name string // from the top, with slashes
+	size int64
+	// writeTo writes it at a path.
+	writeTo func(ctx context.Context, to string) error
+}
+
+// planCopy plans a copy of a folder of the site. No byte is copied.
+func (d Publisher) planCopy(t folderTree) folderPlan {
+	p := folderPlan{dirs: t.dirs, origin: t.root.Props[originProp]}
+	for _, name := range t.sortedNames() {
+		p.files = append(p.files, plannedFile{name: name, writeTo: func(ctx context.Context, to string) error {
+			_, err := d.fs.Copy(ctx, t.fullPath(name), to, space.CopyOptions{})
+			return ignoreError(err, space.ErrNotFound) // removed meanwhile
+		}})
+	}
+	return p
+}
+
+func newStagingPath() string { return site.WorkPrefix + strings.ToLower(rand.Text()) }
+
+// withStagedFolder lays a folder where nobody sees it, and has it used when it is whole. What use leaves there is removed.
+func (d Publisher) withStagedFolder(ctx context.Context, p folderPlan, use func(folderTree) error) error {
+	at := newStagingPath()
+	created, err := d.fs.Mkdir(ctx, at, space.WriteOptions{})
+	if err != nil {
+		return err
+	}
+	defer d.cleanUpFolder(ctx, created.Info.NodeID, site.PublicDir, site.DraftDir)
+	var all errgroup.Group
+	all.Go(func() error { return d.writePlan(ctx, at, p) })
+	all.Go(func() error { d.sweepStale(ctx); return nil })
+	if p.origin != nil {
+		all.Go(func() error { return d.setProps(ctx, at, map[string][]byte{originProp: p.origin}) })
+	}
+	if err := all.Wait(); err != nil {
+		return err
+	}
+	staged, err := d.readTree(ctx, at)
+	if err != nil {
+		return err
+	}
+	if staged.root.NodeID != created.Info.NodeID { // swept, and made again for the later files
+		return newCodedError(space.ErrPrecondition, "site-changed")
+	}
+	return use(staged)
+}
+
+func (d Publisher) writePlan(ctx context.Context, top string, p folderPlan) error {
+	dirs := p.dirs
+	for _, f := range p.files {
+		dirs = append(dirs, path.Dir(f.name))
+	}
+	if err := d.createFolders(ctx, top, dirs); err != nil {
+		return err
+	}
+	return forEachConcurrently(ctx, p.files, func(ctx context.Context, f plannedFile) error { return f.writeTo(ctx, path.Join(top, f.name)) })
+}
+
+// cleanUpFolder removes something of ours unless it has got to one of some places, also when the maker has gone or the house is cut off.
+func (d Publisher) cleanUpFolder(ctx context.Context, node catalog.NodeID, unless ...string) {
+	ctx, cancel := context.WithTimeout(site.WithWorkAccess(context.WithoutCancel(ctx)), cleanupTimeout)
+	defer cancel()
+	if at, err := d.fs.Locate(ctx, node[:]); err == nil && !slices.Contains(unless, at.Path) {
+		_ = d.renameAndRemove(ctx, at.Path, newStagingPath()) // else sweep does it
+	}
+}
+
+// renameAndRemove gives a folder another name first. A removal follows its folder, even to site.PublicDir if that is
+// published in the same moment; of two moves only the first is done.
+func (d Publisher) renameAndRemove(ctx context.Context, p, tempPath string) error {
+	a, err := d.fs.Move(ctx, p, tempPath, space.MoveOptions{Overwrite: true})
+	if err == nil {
+		_, err = d.fs.Remove(ctx, a.Info.Path, space.WriteOptions{})
+	}
+	return err
+}
+
+// sweepStale removes what steps have left that broke off, and the bases of drafts that are gone.
+func (d Publisher) sweepStale(ctx context.Context) {
+	top, _ := d.fs.List(ctx, "/") // what is not swept now is in nobody's way
+	inUse := map[string]bool{}
+	for _, info := range top {
+		inUse[mergeBasePath(info)] = !strings.HasPrefix(info.Path, site.WorkPrefix)
+	}
+	_ = forEachConcurrently(ctx, top, func(ctx context.Context, info space.Info) error {
+		if strings.HasPrefix(info.Path, site.WorkPrefix) && !inUse[info.Path] && time.Since(info.Created) > maxStagingAge {
+			d.cleanUpFolder(ctx, info.NodeID, site.PublicDir, site.DraftDir)
+		}
+		return nil
+	})
+}
+
+// putStaged names bytes that are kept.
+func putStaged(ctx context.Context, fs *space.FS, to string, c manifest.Content, modified time.Time) error {
+	opt := space.PutOptions{RejectNameCollision: true}
+	if space.IsValidFileTime(modified) {
+		opt.ModTime = modified
+	}
+	if !strings.HasPrefix(to, site.WorkPrefix) { // of an export: what the site has by now is newer
+		opt.IfNoneMatch = []string{"*"}
+		opt.LastWriterWins = c.Size <= manifest.MaxInlineSize && space.IsWithin(to, site.DataDir) && !space.IsWithin(to, site.DataDir+"/files")
+	}
+	_, err := fs.PutStaged(ctx, to, c, opt)
+	return ignoreError(err, space.ErrPrecondition)
+}

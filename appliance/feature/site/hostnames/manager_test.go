@@ -1,0 +1,261 @@
+package hostnames
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
+	"redhen/appliance/public/certs"
+	"redhen/appliance/public/domain"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+const (
+	testCircleDomain, customDomain = "hens.example", "www.eggs.example"
+	circleIP, foreignIP            = "198.51.100.1", "203.0.113.9"
+	day                            = 24 * time.Hour
+)
+
+// testEnv is all that Hosts stands on. The test changes it while Run waits.
+type testEnv struct {
+	*Manager
+	t *testing.T
+
+	mu            sync.Mutex // guards what follows
+	sites         []site.Site
+	vaultValues   map[string][]byte
+	certsByDomain map[string]certs.CertInfo
+	domainAddrs   []string // where own does; nil: nowhere
+	dnsDown       bool     // the name servers
+	caRefuses     bool     // the authority
+	era           string
+	orderCount    int
+}
+
+func (w *testEnv) lock() func() { w.mu.Lock(); return w.mu.Unlock }
+
+func (w *testEnv) Name() string                      { return testCircleDomain }
+func (w *testEnv) HasWildcard() bool                 { return true }
+func (w *testEnv) LatestReport() domain.StatusReport { return domain.StatusReport{} }
+func (w *testEnv) SiteLabel(host string) (string, bool) {
+	return strings.CutSuffix(host, "."+testCircleDomain)
+}
+
+func (w *testEnv) List() ([]site.Site, error) { defer w.lock()(); return slices.Clone(w.sites), nil }
+func (w *testEnv) ByName(name string) (site.Site, error) {
+	return w.findSite(func(s site.Site) bool { return s.Name == name })
+}
+func (w *testEnv) ByDomain(d string) (site.Site, error) {
+	return w.findSite(func(s site.Site) bool { return slices.Contains(s.Domains, d) })
+}
+func (w *testEnv) findSite(matches func(site.Site) bool) (site.Site, error) {
+	defer w.lock()()
+	if i := slices.IndexFunc(w.sites, matches); i >= 0 {
+		return w.sites[i], nil
+	}
+	return site.Site{}, space.ErrNotFound
+}
+
+func (w *testEnv) CircleChanged() <-chan struct{}       { return nil }
+func (w *testEnv) Delete(context.Context, string) error { return errors.ErrUnsupported }
+func (w *testEnv) Get(name string) ([]byte, error) {
+	defer w.lock()()
+	if v, ok := w.vaultValues[name]; ok {
+		return v, nil
+	}
+	return nil, fs.ErrNotExist
+}
+func (w *testEnv) Put(_ context.Context, name string, v []byte) error {
+	defer w.lock()()
+	w.vaultValues[name] = v
+	return nil
+}
+
+func (w *testEnv) CertInfo(d string) certs.CertInfo { defer w.lock()(); return w.certsByDomain[d] }
+func (w *testEnv) ListCerts() []certs.CertInfo {
+	defer w.lock()()
+	return slices.Collect(maps.Values(w.certsByDomain))
+}
+func (w *testEnv) DeleteCert(_ context.Context, o certs.Order) error {
+	defer w.lock()()
+	delete(w.certsByDomain, o.Domain)
+	return nil
+}
+func (w *testEnv) Obtain(_ context.Context, o certs.Order) error {
+	defer w.lock()()
+	if w.orderCount++; w.caRefuses {
+		return errors.New("no")
+	}
+	w.certsByDomain[o.Domain] = certs.CertInfo{Domain: o.Domain, Expires: time.Now().Add(9 * day), RenewAt: time.Now().Add(6 * day), KeyGeneration: o.KeyGeneration}
+	return nil
+}
+
+func (w *testEnv) lookupIP(_ context.Context, name string) (list []netip.Addr, err error) {
+	defer w.lock()()
+	addrs := w.domainAddrs
+	if name == testCircleDomain {
+		addrs = []string{circleIP}
+	}
+	if w.dnsDown || addrs == nil {
+		return nil, &net.DNSError{IsNotFound: !w.dnsDown}
+	}
+	for _, a := range addrs {
+		list = append(list, netip.MustParseAddr(a))
+	}
+	return list, nil
+}
+
+func newTestEnv(t *testing.T) *testEnv {
+	w := &testEnv{t: t, sites: []site.Site{{Name: "eggs", Domains: []string{customDomain}}}, vaultValues: map[string][]byte{}, certsByDomain: map[string]certs.CertInfo{}}
+	w.Manager = New(Config{
+		Domain: w, Sites: w, Certs: w, Vault: w, LookupIP: w.lookupIP, HasSubdomainCert: func(string) bool { return true },
+		OrderTemplate: func(context.Context) (certs.Order, bool) {
+			defer w.lock()()
+			return certs.Order{Domain: testCircleDomain, KeyGeneration: w.era}, true
+		},
+	})
+	go w.Run(t.Context()) // ends with the test
+	return w
+}
+
+// advanceAndCheck changes the world, lets time pass, and looks at the domain and at the number of all orders.
+func (w *testEnv) advanceAndCheck(d time.Duration, change func(), stage Stage, works bool, orders int) {
+	w.t.Helper()
+	w.mu.Lock()
+	change()
+	w.mu.Unlock()
+	<-time.After(d)
+	s := w.DomainState(customDomain)
+	defer w.lock()()
+	if s.Stage != stage || s.IsReachable != works || w.orderCount != orders {
+		w.t.Fatalf("%+v after %d orders; want %s, works %v, %d orders", s, w.orderCount, stage, works, orders)
+	}
+}
+
+func noChange() {}
+
+// Rule: a domain is ordered when all its addresses are ours, renewed in time, and gets new keys after a theft.
+func TestManager_DomainLifecycle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestEnv(t)
+		w.advanceAndCheck(time.Hour, noChange, StageNoAddress, false, 0)
+		w.advanceAndCheck(time.Hour, func() { w.domainAddrs = []string{circleIP, foreignIP} }, StageWrongAddress, false, 0)
+		if _, ok := w.SiteNameForHost(customDomain); ok || w.DomainState(customDomain).HasProblem || !slices.Equal(w.HostsForSite(w.sites[0]), []string{"eggs." + testCircleDomain}) {
+			t.Error("a domain counts that nobody has proved")
+		}
+		w.advanceAndCheck(time.Minute, func() { w.domainAddrs = []string{circleIP} }, StageWorking, true, 1)
+		if name, _ := w.SiteNameForHost(customDomain); name != "eggs" || !slices.Equal(w.HostsForSite(w.sites[0]), []string{customDomain, "eggs." + testCircleDomain}) {
+			t.Errorf("%q at %q", name, w.HostsForSite(w.sites[0]))
+		}
+		w.advanceAndCheck(day, func() { w.dnsDown = true }, StageWorking, true, 1)
+		w.advanceAndCheck(5*day+time.Hour, func() { w.dnsDown = false }, StageWorking, true, 2)
+		w.advanceAndCheck(11*time.Minute, func() { w.era = "7" }, StageWorking, true, 3)
+		w.advanceAndCheck(time.Hour, func() { w.sites[0].Domains = nil }, StageNoAddress, false, 3)
+		w.advanceAndCheck(11*time.Minute, func() { w.sites[0].Domains = []string{customDomain} }, StageWorking, true, 3)
+		w.advanceAndCheck(11*time.Minute, func() { w.domainAddrs = []string{foreignIP} }, StageWrongAddress, false, 3)
+		if what, do := w.DomainState(customDomain).Translate(nil, time.Now()); !w.DomainState(customDomain).HasProblem || !strings.Contains(what, "since") || !strings.Contains(do, "“www”") {
+			t.Errorf("a domain that has left: %s %s", what, do)
+		}
+		if w.advanceAndCheck(time.Minute, func() { w.era = "9" }, StageWrongAddress, false, 3); len(w.ListCerts()) != 0 {
+			t.Error("a key that a thief has is kept")
+		}
+	})
+}
+
+// Rule: an authority that refuses is asked ever more rarely, whatever makers do.
+func TestManager_BacksOffAfterRefusedOrders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestEnv(t)
+		w.advanceAndCheck(time.Minute, func() { w.domainAddrs, w.caRefuses = []string{circleIP}, true }, StageCertRefused, false, 1)
+		w.advanceAndCheck(time.Minute, func() { w.sites[0].Domains = nil }, StageCertRefused, false, 1)
+		w.advanceAndCheck(11*time.Minute, func() { w.sites[0].Domains = []string{customDomain} }, StageCertRefused, false, 1)
+		w.advanceAndCheck(time.Minute, func() { w.domainAddrs = nil }, StageNoAddress, false, 1)
+		w.advanceAndCheck(time.Minute, func() { w.domainAddrs = []string{circleIP} }, StageCertRefused, false, 1)
+		w.advanceAndCheck(time.Hour, noChange, StageCertRefused, false, 3)
+		w.advanceAndCheck(2*time.Hour, func() { w.caRefuses = false }, StageWorking, true, 4)
+	})
+}
+
+// Rule: a name that a site had is remembered when the site is gone.
+func TestManager_RemembersUsedSiteNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestEnv(t)
+		synctest.Wait()
+		w.advanceAndCheck(time.Hour, func() { w.sites = nil }, StageNoAddress, false, 0)
+		if _, ok := w.SiteNameForHost("eggs." + testCircleDomain); ok || !w.WasNameUsed("eggs") || w.WasNameUsed("egg") {
+			t.Errorf("it answers: %v; had: %q", ok, w.vaultValues[usedNamesVaultKey])
+		}
+	})
+}
+
+func domainInputCases() map[string]string {
+	return map[string]string{
+		"https://WWW.Eggs.example/": customDomain, " www.eggs.example.\r\n": customDomain, "HTTP://www.eggs.example:80/a?b#c": customDomain, "\ufeff<www.eggs.example>\u200e": customDomain,
+		"www。ｅｇｇｓ。example": customDomain, "eggs.co.uk": "eggs.co.uk", "www.Hühner.example": "www.xn--hhner-kva.example", "www.hu\u0308hner.example": "www.xn--hhner-kva.example",
+		"www.straße.example": "www.xn--strae-oqa.example",
+		"":                   "no-name", "eggs": "no-name", "co.uk": "no-name", "198.51.100.1": "no-name", "[::1]": "no-name", "*.eggs.example": "no-name",
+		"anna@eggs.example": "no-name", "www.eggs .example": "no-name", "eggs..example": "no-name", "eggs.example:8080": "no-name",
+		strings.Repeat("a.", 200) + "example": "no-name",
+		"Hens.example":                        "circle", "https://eggs.hens.example/": "circle", "chickens.example": "chickens.example",
+		"redhen.local": "home", "mill.fritz.box": "home",
+	}
+}
+
+// Rule: what people type gives the clean domain, or a sentence that names the cause.
+func TestNormalizeDomain_UserInput(t *testing.T) {
+	for input, want := range domainInputCases() {
+		got, err := normalizeDomain(input, testCircleDomain)
+		if r, ok := errors.AsType[*InvalidDomainError](err); ok {
+			got = strings.TrimPrefix(r.MessageKey, "hosts.typed.")
+		}
+		if got != want {
+			t.Errorf("%q: %q, want %q", input, got, want)
+		}
+	}
+	for d, want := range map[string]DNSRecord{"eggs.co.uk": {"eggs.co.uk", "@", "ALIAS", testCircleDomain}, "a.b.eggs.co.uk": {"eggs.co.uk", "a.b", "CNAME", testCircleDomain}} {
+		if got := requiredRecord(d, testCircleDomain); got != want {
+			t.Errorf("%s: %+v, want %+v", d, got, want)
+		}
+	}
+}
+
+func FuzzClean(f *testing.F) {
+	for input := range domainInputCases() {
+		f.Add(input)
+	}
+	f.Add("https://W\xdc\xdcggs.example")
+	f.Fuzz(func(t *testing.T, input string) {
+		name, err := normalizeDomain(input, testCircleDomain)
+		if again, _ := normalizeDomain(name, testCircleDomain); err == nil && (again != name || circlestate.CheckDomain(name) != nil) {
+			t.Errorf("%q is %q, and then %q", input, name, again)
+		}
+	})
+}
+
+// Rule: every state has its sentences in every language, with nothing left to fill in.
+func TestDomainState_TranslatedInEveryLanguage(t *testing.T) {
+	states := []DomainState{{Stage: StageCertRefused, IsReachable: true}, {Stage: StageNoAddress, HasProblem: true, RequiredRecord: requiredRecord("eggs.example", testCircleDomain)}}
+	for _, stage := range []Stage{StageNoCircleDomain, StageUnderCircleDomain, StageTooManyDomains, StageNoAddress, StageWrongAddress, StageCircleUnreachable, StageCertPending, StageCertRefused, StageWorking} {
+		states = append(states, DomainState{Stage: stage})
+	}
+	for _, w := range i18n.Languages() {
+		for _, s := range states {
+			s.Domain = "www.xn--hhner-kva.example"
+			if what, do := s.Translate(w, time.Now()); !strings.Contains(what, "hühner") || strings.Contains(what+do, "{") || strings.Contains(do, "hosts.") {
+				t.Errorf("%s, %s: %s %s", w.Lang(), s.Stage, what, do)
+			}
+		}
+	}
+}

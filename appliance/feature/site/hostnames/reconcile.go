@@ -1,0 +1,223 @@
+package hostnames
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/account/vault"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/public/certs"
+	"redhen/appliance/public/domain"
+)
+
+const (
+	pendingPollInterval = 30 * time.Second // between two looks at a domain that does not work yet
+	orderDelay          = 10 * time.Second // from leading here to the order: relays hear of the name meanwhile
+	debounceDelay       = 2 * time.Second  // news come in them
+	dnsTimeout          = 5 * time.Second  // for a name server
+)
+
+// Run looks after the domains while this box is the one to, until ctx ends.
+func (h *Manager) Run(ctx context.Context) error {
+	for {
+		changed, interval := h.cfg.Vault.CircleChanged(), h.cfg.PollInterval
+		if order, responsible := h.cfg.OrderTemplate(ctx); responsible {
+			allWorking, err := h.reconcileAll(ctx, order)
+			if err != nil && ctx.Err() == nil {
+				h.cfg.Logger.Warn("domains of sites not looked after", "err", err)
+			}
+			if !allWorking {
+				interval = min(interval, orderDelay)
+			}
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-time.After(interval):
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(debounceDelay):
+		}
+	}
+}
+
+// reconcileAll looks at all domains; settled: all work.
+func (h *Manager) reconcileAll(ctx context.Context, order certs.Order) (allWorking bool, err error) {
+	all, err := h.cfg.Sites.List()
+	if err != nil {
+		return false, err
+	}
+	err = h.recordUsedNames(ctx, all)
+	wanted := maintainedDomains(all, order.Domain)
+	allWorking = true
+	for _, d := range wanted {
+		one := order
+		one.Domain = d
+		err = errors.Join(err, h.reconcileDomain(ctx, one, order.Domain))
+		allWorking = allWorking && h.loadStatuses()[d].Stage == StageWorking
+	}
+	return allWorking, errors.Join(err, h.pruneUnused(ctx, order, wanted))
+}
+
+// recordUsedNames adds to the names that sites have had. When there is no more room, the oldest go.
+func (h *Manager) recordUsedNames(ctx context.Context, all []site.Site) error {
+	raw, err := h.cfg.Vault.Get(usedNamesVaultKey)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	usedNames := string(raw)
+	for _, s := range all {
+		if !strings.Contains("\n"+usedNames, "\n"+s.Name+"\n") {
+			usedNames += s.Name + "\n"
+		}
+	}
+	for len(usedNames) > vault.MaxValueSize {
+		_, usedNames, _ = strings.Cut(usedNames, "\n")
+	}
+	if usedNames == string(raw) {
+		return nil
+	}
+	return h.cfg.Vault.Put(ctx, usedNamesVaultKey, []byte(usedNames))
+}
+
+// reconcileDomain looks where a domain leads, and orders its certificate if it needs one and the authority will find us.
+func (h *Manager) reconcileDomain(ctx context.Context, order certs.Order, circleDomain string) error {
+	d, now := order.Domain, time.Now()
+	f, cert := h.loadStatuses()[d], h.cfg.Certs.CertInfo(d)
+	stolen := !cert.Expires.IsZero() && cert.KeyGeneration != order.KeyGeneration
+	needsCert, interval := stolen || !now.Before(cert.RenewAt), h.cfg.PollInterval
+	if needsCert || f.Stage != StageWorking {
+		interval = min(interval, pendingPollInterval)
+	}
+	wait := timeFromMillis(f.NextOrderMillis).Sub(now)
+	mayOrder := wait <= 0 || wait > h.maxOrderBackoff() // the clock of who wrote that was wrong
+	if now.Sub(h.lastLookup[d]) < interval && !(f.Stage == StageCertPending && mayOrder && now.Sub(h.lastLookup[d]) >= orderDelay) {
+		return nil
+	}
+	h.lastLookup[d] = now
+	switch stage, known := h.checkDNS(ctx, d, circleDomain); {
+	case !known:
+		return nil
+	case stage != StageCertPending:
+		if stolen && stage != StageCircleUnreachable { // no new one will take its place
+			return h.cfg.Certs.DeleteCert(ctx, order)
+		}
+		return h.saveStatus(ctx, d, f, stage)
+	case !needsCert:
+		return h.saveStatus(ctx, d, storedStatus{Stage: f.Stage, Since: f.Since}, StageWorking)
+	case f.FailedOrders == 0 && f.Stage != StageCertPending && f.Stage != StageWorking:
+		f.NextOrderMillis = max(f.NextOrderMillis, now.Add(orderDelay).UnixMilli())
+		return h.saveStatus(ctx, d, f, StageCertPending)
+	case !mayOrder && f.FailedOrders > 0:
+		return h.saveStatus(ctx, d, f, StageCertRefused)
+	case !mayOrder:
+		return nil
+	}
+	return h.obtainCertificate(ctx, order, f)
+}
+
+// maxOrderBackoff is a day, as a rule.
+func (h *Manager) maxOrderBackoff() time.Duration { return 144 * h.cfg.PollInterval }
+
+// obtainCertificate orders. The circle hears of it before, so that no box does so again and again, whatever becomes of this one.
+// After each failure it waits twice as long, 20 minutes at first: Let's Encrypt allows five in an hour.
+func (h *Manager) obtainCertificate(ctx context.Context, order certs.Order, f storedStatus) error {
+	f.NextOrderMillis = time.Now().Add(h.cfg.PollInterval / 2).UnixMilli()
+	if err := h.saveStatus(ctx, order.Domain, f, f.Stage); err != nil {
+		return err
+	}
+	err := h.cfg.Certs.Obtain(ctx, order)
+	if err == nil {
+		return h.saveStatus(ctx, order.Domain, storedStatus{Stage: f.Stage, Since: f.Since}, StageWorking)
+	}
+	f.FailedOrders++
+	f.NextOrderMillis = time.Now().Add(min(h.cfg.PollInterval<<min(f.FailedOrders, 8), h.maxOrderBackoff())).UnixMilli()
+	return errors.Join(err, h.saveStatus(ctx, order.Domain, f, StageCertRefused))
+}
+
+// checkDNS returns Coming if all addresses of a domain are the circle's: an authority may try any. known: the name servers answered.
+func (h *Manager) checkDNS(ctx context.Context, name, circleDomain string) (stage Stage, known bool) {
+	theirs, known := h.resolve(ctx, name)
+	if !known {
+		return "", false
+	}
+	ours, known := h.resolve(ctx, circleDomain)
+	t := h.cfg.Domain.LatestReport().Problem
+	switch {
+	case !known:
+		return "", false
+	case len(ours) == 0 || t == domain.ProblemNoHouseReachable || t == domain.ProblemResolvesElsewhere:
+		return StageCircleUnreachable, true
+	case len(theirs) == 0:
+		return StageNoAddress, true
+	case slices.ContainsFunc(theirs, func(a netip.Addr) bool { return !slices.Contains(ours, a) }):
+		return StageWrongAddress, true
+	}
+	return StageCertPending, true
+}
+
+func (h *Manager) resolve(ctx context.Context, name string) (list []netip.Addr, known bool) {
+	ctx, cancel := context.WithTimeout(ctx, dnsTimeout)
+	defer cancel()
+	list, err := h.cfg.LookupIP(ctx, name)
+	for i, a := range list {
+		list[i] = a.Unmap()
+	}
+	if dnsErr, ok := errors.AsType[*net.DNSError](err); ok {
+		return nil, dnsErr.IsNotFound
+	}
+	return list, err == nil
+}
+
+// saveStatus tells all boxes of a finding, if it is news.
+func (h *Manager) saveStatus(ctx context.Context, name string, f storedStatus, stage Stage) error {
+	if f.Stage != stage {
+		f.Stage, f.Since = stage, time.Now().UnixMilli()
+	}
+	all := h.loadStatuses()
+	if all[name] == f {
+		return nil
+	}
+	all[name] = f
+	return h.storeStatuses(ctx, all)
+}
+
+func (h *Manager) storeStatuses(ctx context.Context, all map[string]storedStatus) error {
+	raw, err := json.Marshal(all)
+	if err != nil {
+		return err
+	}
+	return h.cfg.Vault.Put(ctx, statusVaultKey, raw)
+}
+
+// pruneUnused forgets domains that no site has. Their certificates and failures stay while they count, and there is
+// room: to take a domain away and enter it again makes no order.
+func (h *Manager) pruneUnused(ctx context.Context, order certs.Order, wanted []string) (err error) {
+	now, certList := time.Now(), h.cfg.Certs.ListCerts()
+	for i, p := range certList {
+		if !slices.Contains(wanted, p.Domain) && (p.KeyGeneration != order.KeyGeneration || now.After(p.Expires) || len(certList)-i > 2*MaxCustomDomains) {
+			order.Domain = p.Domain
+			err = errors.Join(err, h.cfg.Certs.DeleteCert(ctx, order))
+		}
+	}
+	maps.DeleteFunc(h.lastLookup, func(d string, _ time.Time) bool { return !slices.Contains(wanted, d) })
+	all := h.loadStatuses()
+	countBefore := len(all)
+	maps.DeleteFunc(all, func(d string, f storedStatus) bool {
+		return !slices.Contains(wanted, d) && (f.NextOrderMillis < now.UnixMilli() || len(all) > 2*MaxCustomDomains)
+	})
+	if len(all) < countBefore {
+		err = errors.Join(err, h.storeStatuses(ctx, all))
+	}
+	return err
+}

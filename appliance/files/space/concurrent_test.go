@@ -1,0 +1,51 @@
+package space_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// slowStore is a store whose writes take a second.
+type slowStore struct{ *spacetest.Store }
+
+func (d slowStore) Write(ctx context.Context, by ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {
+	time.Sleep(time.Second)
+	return d.Store.Write(ctx, by, op, minCopies)
+}
+
+// A tree is made, and copied, in about as many round trips as it is deep.
+func TestTreeWrites_RunConcurrently(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs, ctx := space.New(space.Config{Store: slowStore{spacetest.New(t)}, Account: "00000000000000aa"}), t.Context()
+		var paths []string
+		for i := range 120 {
+			paths = append(paths, fmt.Sprintf("/%d/%d/%d.txt", i%5, i%30, i))
+		}
+		began, folders := time.Now(), fs.NewFolderCreator()
+		_, errs := space.WriteConcurrently(paths, func(p string) (space.WriteResult, error) {
+			dir, _ := space.Split("/top" + p)
+			if _, err := folders.EnsureFolder(ctx, dir); err != nil {
+				return space.WriteResult{}, err
+			}
+			return fs.Put(ctx, "/top"+p, strings.NewReader(p), space.PutOptions{})
+		})
+		createdAt := time.Now()
+		if _, err := fs.Copy(ctx, "/top", "/copy", space.CopyOptions{}); err != nil || createdAt.Sub(began) > 4*time.Second || time.Since(createdAt) > 6*time.Second {
+			t.Errorf("made in %v, copied in %v: %v", createdAt.Sub(began), time.Since(createdAt), err)
+		}
+		for i, p := range paths {
+			if info, err := fs.Stat(ctx, "/copy"+p); err != nil || errs[i] != nil || info.Size != int64(len(p)) {
+				t.Errorf("%s: %v, %v", p, errs[i], err)
+			}
+		}
+	})
+}

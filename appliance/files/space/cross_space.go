@@ -1,0 +1,93 @@
+package space
+
+import (
+	"context"
+	"errors"
+
+	"redhen/raftnode/fsm/catalog"
+)
+
+// FavouriteProp is the property by which apps and pages mark a favourite. It is one person's, and goes to no other space.
+const FavouriteProp = "{http://owncloud.org/ns}favorite"
+
+// IsSameSpace reports whether two views are of one space of a circle.
+func (f *FS) IsSameSpace(o *FS) bool {
+	shard := f.Identity().Shard
+	return f == o || shard != 0 && shard == o.Identity().Shard
+}
+
+// CopyFrom is Copy for what stands in another space, which may be all of it. Bytes that are at this box are not copied.
+func (f *FS) CopyFrom(ctx context.Context, from *FS, src, dst string, opt CopyOptions) (WriteResult, error) {
+	src, err := Clean(src)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	e, err := from.stat(ctx, src)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	to, err := f.resolvePath(ctx, dst)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	if to.entry != nil && !opt.Overwrite {
+		return WriteResult{}, ErrExists
+	}
+	opt.srcFS = from
+	return f.copyReplacing(ctx, src, e, to, opt)
+}
+
+// MoveFrom is Move for what stands in another space: it is copied, and then removed there, from where it can come back
+// for 30 days. If it was changed meanwhile, both stay, and the error is ErrPrecondition.
+func (f *FS) MoveFrom(ctx context.Context, from *FS, src, dst string, opt MoveOptions) (WriteResult, error) {
+	s, err := from.resolveExisting(ctx, src)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	e, err := from.stat(ctx, s.path) // with its digest
+	if err != nil {
+		return WriteResult{}, err
+	}
+	if err := from.checkRemovable(ctx, s.path, e); err != nil {
+		return WriteResult{}, err
+	}
+	a, err := f.CopyFrom(ctx, from, s.path, dst, CopyOptions{WriteOptions: opt.WriteOptions, Overwrite: opt.Overwrite})
+	if err != nil {
+		return a, err
+	}
+	removed, err := from.Remove(ctx, s.path, WriteOptions{MinCopies: opt.MinCopies, IfMatch: []string{infoFromEntry(s.path, e).ETag()}})
+	if errors.Is(err, ErrNotFound) {
+		return a, nil
+	}
+	a.Copies = min(a.Copies, removed.Copies)
+	return a, err
+}
+
+// checkRemovable refuses what is, or has in it, what the account may not change.
+func (f *FS) checkRemovable(ctx context.Context, p string, e catalog.Entry) error {
+	switch {
+	case f.cfg.ReadOnly:
+		return ErrReadOnly
+	case !f.CanModify(e.Author):
+		return ErrNotAuthor
+	case !e.IsDir || !f.cfg.OwnFilesOnly:
+		return nil
+	}
+	return f.forEachEntry(ctx, p, func(e catalog.Entry) error { return f.checkRemovable(ctx, Join(p, e.Name), e) })
+}
+
+// sourceFS is the space from which a copy into f is made.
+func (o CopyOptions) sourceFS(f *FS) *FS {
+	if o.srcFS != nil {
+		return o.srcFS
+	}
+	return f
+}
+
+// propsForCopy returns the properties of a copy.
+func (o CopyOptions) propsForCopy(e catalog.Entry) map[string][]byte {
+	if o.srcFS == nil {
+		return e.Props
+	}
+	return mergeProps(e.Props, map[string][]byte{FavouriteProp: nil, AppUploadedProp: nil})
+}

@@ -1,0 +1,44 @@
+package space
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// A person hears what happened, what is lost, and one thing to do; never an error of Go.
+func TestExplainError_AlwaysThreeSentences(t *testing.T) {
+	rows := append(errorMappings(), errorMapping{errors.New("disk on fire"), 500, "inside"})
+	for _, row := range rows {
+		tr := ExplainError(fmt.Errorf("put: %w", row.err))
+		if tr.Status != row.status || strings.Contains(tr.String(), "trouble.") {
+			t.Errorf("%v: explained as %v", row.err, tr)
+		}
+		for _, s := range []string{tr.Problem, tr.DataLoss, tr.Advice} {
+			if !strings.HasSuffix(s, ".") || s[:1] != strings.ToUpper(s[:1]) {
+				t.Errorf("%v: %q is no sentence", row.err, s)
+			}
+		}
+		for _, jargon := range []string{"node", "quorum", "raft", "shard", "replica", "term", "peer"} {
+			for token := range strings.FieldsFuncSeq(strings.ToLower(tr.String()), func(r rune) bool { return r < 'a' || r > 'z' }) {
+				if token == jargon {
+					t.Errorf("%v: %q is no word for a person: %s", row.err, jargon, tr)
+				}
+			}
+		}
+		if tr.Status < 400 || tr.Status > 599 {
+			t.Errorf("%v: status %d", row.err, tr.Status)
+		}
+	}
+}
+
+func TestExplainError_UsesFirstMatch(t *testing.T) {
+	if got := ExplainError(fmt.Errorf("%w: %w", ErrContentUnavailable, context.DeadlineExceeded)); got.Advice != ExplainError(ErrContentUnavailable).Advice {
+		t.Errorf("got %v", got)
+	}
+	if got := ExplainError(fmt.Errorf("%w: %w", ErrUploadTruncated, context.Canceled)).Status; got != 400 {
+		t.Errorf("got %d", got)
+	}
+}

@@ -1,0 +1,173 @@
+package space
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/raftnode/fsm/catalog"
+)
+
+// Move gives a file or directory another name or place. No byte is copied.
+func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteResult, error) {
+	src, err := f.resolveExisting(ctx, from)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	dst, err := f.resolvePath(ctx, to)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	if err := checkSourceAndDest(src, dst, opt.Overwrite); err != nil {
+		return WriteResult{}, err
+	}
+	if dst.colliding != nil && dst.colliding.Node == src.entry.Node { // only the case changes
+		dst.colliding = nil
+	}
+	if err := dst.checkNoCollision(); err != nil {
+		return WriteResult{}, err
+	}
+	op := catalog.Op{Kind: catalog.Move, Dir: src.parent.Node, Name: src.name, Node: src.entry.Node, BaseWrite: src.entry.LocationVersion,
+		ToDir: dst.parent.Node, ToName: dst.name, Overwrite: opt.Overwrite, OverwriteVersion: &catalog.WriteID{}}
+	if dst.entry != nil {
+		op.OverwriteVersion = &dst.entry.Version
+	}
+	return f.writeAndRebindLocks(ctx, dst, op, opt.MinCopies, src.path, dst.path)
+}
+
+// checkSourceAndDest refuses what a move or copy cannot mean.
+func checkSourceAndDest(src, dst resolvedPath, overwrite bool) error {
+	switch {
+	case src.path == dst.path:
+		return ErrExists
+	case src.entry.IsDir && IsWithin(dst.path, src.path), IsWithin(src.path, dst.path):
+		return ErrCycle
+	case dst.entry != nil && !overwrite:
+		return ErrExists
+	}
+	return nil
+}
+
+// Copy gives the bytes of a file, or of all files of a directory, a second name.
+// No byte is copied. It is not one step: if it breaks off, a part of a directory is there.
+func (f *FS) Copy(ctx context.Context, from, to string, opt CopyOptions) (WriteResult, error) {
+	src, err := f.resolveExisting(ctx, from)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	dst, err := f.resolvePath(ctx, to)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	if err := checkSourceAndDest(src, dst, opt.Overwrite); err != nil {
+		return WriteResult{}, err
+	}
+	return f.copyReplacing(ctx, src.path, *src.entry, dst, opt)
+}
+
+// copyReplacing copies an entry in the place of what stands at dst.
+func (f *FS) copyReplacing(ctx context.Context, from string, e catalog.Entry, dst resolvedPath, opt CopyOptions) (WriteResult, error) {
+	if err := dst.checkNoCollision(); err != nil {
+		return WriteResult{}, err
+	}
+	if dst.entry != nil && !f.CanModify(dst.entry.Author) { // before any byte is fetched
+		return WriteResult{}, ErrNotAuthor
+	}
+	locks, err := f.Locks(ctx)
+	if err != nil {
+		return WriteResult{}, err
+	}
+	created := dst.entry == nil
+	if !created && (dst.entry.IsDir || e.IsDir) {
+		if _, err := f.Remove(ctx, dst.path, opt.WriteOptions); err != nil && !errors.Is(err, ErrNotFound) {
+			return WriteResult{}, err
+		}
+		dst.entry = nil
+	}
+	a, err := f.copyRecursive(ctx, from, e, dst, opt)
+	a.Created = created
+	if err == nil {
+		f.rebindLocks(ctx, locks, dst.path)
+	}
+	return a, err
+}
+
+// copyRecursive copies one entry and what is below it.
+func (f *FS) copyRecursive(ctx context.Context, from string, e catalog.Entry, dst resolvedPath, opt CopyOptions) (WriteResult, error) {
+	a, err := f.copyEntry(ctx, from, e, dst, opt)
+	if err != nil || !e.IsDir || opt.Shallow {
+		return a, err
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(MaxConcurrentWrites)
+	c := &treeCopier{dest: f, opt: opt, group: group}
+	c.minCopies.add(a.Copies)
+	group.Go(func() error { return c.copyChildren(ctx, from, a.Info) })
+	err = group.Wait()
+	a.Copies = c.minCopies.value
+	return a, err
+}
+
+// copyEntry copies a file, or a directory without what is in it.
+func (f *FS) copyEntry(ctx context.Context, from string, e catalog.Entry, dst resolvedPath, opt CopyOptions) (WriteResult, error) {
+	if e.IsDir {
+		return f.mkdir(ctx, dst, opt.propsForCopy(e), opt.WriteOptions)
+	}
+	e, err := opt.sourceFS(f).stat(ctx, from) // a list has no contents
+	if err == nil && opt.srcFS != nil {
+		e.Content, err = f.importContent(ctx, opt.srcFS, e.Content)
+	}
+	if err != nil {
+		return WriteResult{}, err
+	}
+	op := catalog.Op{Kind: catalog.Put, Dir: dst.parent.Node, Name: dst.name, Content: &e.Content, ModTime: e.ModTime, Props: opt.propsForCopy(e)}
+	if dst.entry != nil {
+		op.Node, op.BaseWrite = dst.entry.Node, dst.entry.Version
+	}
+	return f.write(ctx, dst, op, opt.MinCopies)
+}
+
+// treeCopier is the copy of a tree: its files and directories go side by side, each behind the directory that it is in.
+type treeCopier struct {
+	dest      *FS
+	opt       CopyOptions
+	group     *errgroup.Group
+	minCopies minTracker // houses that have one of them
+}
+
+// copyChildren copies the members of a directory. It does not wait for those that it finds a goroutine for.
+func (c *treeCopier) copyChildren(ctx context.Context, from string, dir Info) error {
+	return c.opt.sourceFS(c.dest).forEachEntry(ctx, from, func(e catalog.Entry) error {
+		copyChild := func() error {
+			dst := resolvedPath{path: Join(dir.Path, e.Name), name: e.Name, parent: catalog.Entry{Node: dir.NodeID, IsDir: true}}
+			a, err := c.dest.copyEntry(ctx, Join(from, e.Name), e, dst, c.opt)
+			if err != nil {
+				return err
+			}
+			if c.minCopies.add(a.Copies); !e.IsDir {
+				return nil
+			}
+			return c.copyChildren(ctx, Join(from, e.Name), a.Info)
+		}
+		if ctx.Err() != nil || c.group.TryGo(copyChild) {
+			return ctx.Err()
+		}
+		return copyChild()
+	})
+}
+
+// minTracker is the smallest of the numbers added, 0 before the first.
+type minTracker struct {
+	mu    sync.Mutex
+	value int
+}
+
+func (f *minTracker) add(n int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.value == 0 || n < f.value {
+		f.value = n
+	}
+}

@@ -1,0 +1,101 @@
+package api
+
+import (
+	"net/http"
+	"slices"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/provision/ident"
+)
+
+func (s *server) handleListAccounts(*http.Request) (any, error) {
+	all, err := s.Circle.Accounts()
+	if err != nil {
+		return nil, err
+	}
+	boxes := map[ident.AccountID][]string{}
+	for _, b := range s.Circle.Roster().Members() {
+		boxes[b.Keeper] = append(boxes[b.Keeper], b.Name)
+	}
+	spaces, err := s.Spaces.AllSpaces()
+	if err != nil {
+		return nil, err
+	}
+	list := []Account{}
+	for _, a := range all {
+		item := Account{
+			Login: a.Name, ID: a.ID, FullName: a.FullName, Boxes: boxes[a.ID],
+			AppPasswordCount: len(a.AppPasswords), Created: time.UnixMilli(a.Created),
+		}
+		for _, sp := range spaces {
+			if sp.ID == a.Space {
+				item.Space = sp.Name
+			}
+		}
+		list = append(list, item)
+	}
+	return list, nil
+}
+
+// loginNamesByID maps the accounts to their login names.
+func (s *server) loginNamesByID() (map[ident.AccountID]string, error) {
+	all, err := s.Circle.Accounts()
+	names := map[ident.AccountID]string{}
+	for _, a := range all {
+		names[a.ID] = a.Name
+	}
+	return names, err
+}
+
+func (s *server) handleAddAccount(r *http.Request) (any, error) {
+	var n AddAccountRequest
+	if err := decodeRequest(r, &n); err != nil {
+		return nil, err
+	}
+	by, err := s.keeperAccountID()
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.Circle.AddAccount(r.Context(), by, circle.UserDetails{Login: n.Login, FullName: n.FullName, Password: n.Password})
+	return Account{Login: a.Name, ID: a.ID, FullName: a.FullName, Space: a.Name, Created: time.UnixMilli(a.Created)}, err
+}
+
+func (s *server) handleRemoveAccount(r *http.Request) (any, error) {
+	return nil, s.Circle.RemoveAccount(r.Context(), r.PathValue("login"))
+}
+
+func (s *server) handleSetPassword(r *http.Request) (any, error) {
+	var p SetPasswordRequest
+	if err := decodeRequest(r, &p); err != nil {
+		return nil, err
+	}
+	login := r.PathValue("login")
+	if p.OldPassword != "" {
+		return nil, s.Circle.SetPassword(r.Context(), login, p.OldPassword, p.Password)
+	}
+	return nil, s.Circle.ResetPassword(r.Context(), login, p.Password)
+}
+
+func (s *server) handleListAppPasswords(r *http.Request) (any, error) {
+	a, err := s.Circle.Account(r.PathValue("login"))
+	list := []AppPassword{}
+	for _, d := range a.AppPasswords {
+		list = append(list, AppPassword{ID: d.ID, Label: d.Name, Created: time.UnixMilli(d.Created)})
+	}
+	slices.SortFunc(list, func(a, b AppPassword) int { return a.Created.Compare(b.Created) })
+	return list, err
+}
+
+func (s *server) handleAddAppPassword(r *http.Request) (any, error) {
+	var d AppPassword
+	if err := decodeRequest(r, &d); err != nil {
+		return nil, err
+	}
+	id, password, err := s.Circle.AddAppPassword(r.Context(), r.PathValue("login"), d.Label)
+	return AppPassword{ID: id, Label: d.Label, Created: time.Now(), Password: password}, err
+}
+
+func (s *server) handleRemoveAppPassword(r *http.Request) (any, error) {
+	return nil, s.Circle.RemoveAppPassword(r.Context(), r.PathValue("login"), r.PathValue("id"))
+}

@@ -1,0 +1,135 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+
+	"redhen/appliance/feature/importer"
+	"redhen/appliance/files/space"
+	"redhen/raftnode/storage/manifest"
+)
+
+// ImportClient is a space of the box as a place to bring photos to.
+type ImportClient struct {
+	client    *Client
+	spacePath string
+}
+
+var _ importer.Store = ImportClient{}
+
+// NewImportClient returns that of a space; nothing is asked yet.
+func (client *Client) NewImportClient(space string) ImportClient {
+	return ImportClient{client, "/v1/spaces/" + url.PathEscape(space)}
+}
+
+// ImportTarget asks for room and language.
+func (p ImportClient) ImportTarget(ctx context.Context) (ImportTarget, error) {
+	return fetchJSON[ImportTarget](ctx, p.client, "GET", p.spacePath+"/room", nil)
+}
+
+// FreeSpace is how many bytes may be brought.
+func (p ImportClient) FreeSpace(ctx context.Context) (int64, error) {
+	d, err := p.ImportTarget(ctx)
+	return d.FreeBytes, err
+}
+
+// WalkExisting shows all photos and films.
+func (p ImportClient) WalkExisting(ctx context.Context, each func(importer.ExistingFile)) error {
+	list, err := fetchJSON[[]importer.ExistingFile](ctx, p.client, "GET", p.spacePath+"/photos", nil)
+	for _, h := range list {
+		each(h)
+	}
+	return err
+}
+
+// Fingerprint stands for the bytes of a file; it is zero when there is none.
+func (p ImportClient) Fingerprint(ctx context.Context, path string) (manifest.Fingerprint, error) {
+	return fetchJSON[manifest.Fingerprint](ctx, p.client, "GET", p.spacePath+"/fingerprint?path="+url.QueryEscape(path), nil)
+}
+
+// Put sends a file. An error with CodeDiskFull is space.ErrFull, too.
+func (p ImportClient) Put(ctx context.Context, a importer.IncomingFile, content io.Reader) error {
+	metadata, err := json.Marshal(a)
+	if err != nil {
+		return fmt.Errorf("ask the box: %w", err)
+	}
+	return p.sendPut(ctx, "/photos?arrival="+url.QueryEscape(string(metadata)), content, a.Size, &struct{}{})
+}
+
+// AddMissingMetadata gives a file that is there what it lacks.
+func (p ImportClient) AddMissingMetadata(ctx context.Context, a importer.IncomingFile) error {
+	metadata, err := json.Marshal(a)
+	if err != nil {
+		return fmt.Errorf("ask the box: %w", err)
+	}
+	return p.sendPut(ctx, "/notes", bytes.NewReader(metadata), int64(len(metadata)), &struct{}{})
+}
+
+// WriteReport keeps the report of an import, and returns its path.
+func (p ImportClient) WriteReport(ctx context.Context, id importer.ID, name, text string) (string, error) {
+	var stored PastImport
+	err := p.sendPut(ctx, "/imports/"+url.PathEscape(string(id))+"?name="+url.QueryEscape(name), strings.NewReader(text), int64(len(text)), &stored)
+	return stored.ReportPath, err
+}
+
+// ListImports lists those that can be undone.
+func (p ImportClient) ListImports(ctx context.Context) ([]PastImport, error) {
+	return fetchJSON[[]PastImport](ctx, p.client, "GET", p.spacePath+"/imports", nil)
+}
+
+// UndoImport removes what came with an import.
+func (p ImportClient) UndoImport(ctx context.Context, id importer.ID) (importer.UndoResult, error) {
+	return fetchJSON[importer.UndoResult](ctx, p.client, "DELETE", p.spacePath+"/imports/"+url.PathEscape(string(id)), nil)
+}
+
+func (p ImportClient) sendPut(ctx context.Context, path string, content io.Reader, size int64, out any) error {
+	body := &detachableReader{r: content}
+	defer body.detach()
+	req, err := http.NewRequestWithContext(ctx, "PUT", "http://redhen"+p.spacePath+path, body)
+	if err != nil {
+		return fmt.Errorf("ask the box: %w", err)
+	}
+	req.ContentLength = size
+	req.Header.Set("Expect", "100-continue") // a refusal is heard before a film is sent
+	resp, err := p.client.sendRequest(req)
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == CodeDiskFull {
+		return errors.Join(err, space.ErrFull)
+	}
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxBodyBytes)).Decode(out); err != nil {
+		return p.client.connectionError(ctx, err)
+	}
+	return nil
+}
+
+// detachableReader is a reader that is taken back: package http may read on after it has returned.
+type detachableReader struct {
+	mu sync.Mutex // guards r, and is held while it is read
+	r  io.Reader
+}
+
+func (l *detachableReader) Read(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.r == nil {
+		return 0, io.ErrClosedPipe
+	}
+	return l.r.Read(b)
+}
+
+func (l *detachableReader) detach() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.r = nil
+}

@@ -1,0 +1,139 @@
+package api
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"sync"
+
+	"redhen/appliance/feature/importer"
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+)
+
+// CodeDiskFull is the code of the error that a photo would take the last room.
+const CodeDiskFull = "full"
+
+// maxImportReportBytes bounds the report of an import, in bytes.
+const maxImportReportBytes = 64 << 20
+
+// ImportTarget is what a program must know that brings photos into a space.
+type ImportTarget struct {
+	FreeBytes int64 `json:"room"` // bytes
+	// Language is the one that the owner chose; empty when they chose none.
+	Language string `json:"language,omitempty"`
+}
+
+// PastImport is one that can be undone.
+type PastImport struct {
+	ID         importer.ID `json:"id"`
+	ReportPath string      `json:"report"` // its path
+}
+
+// importStoreCache are the spaces that photos are brought into: requests side by side count room together.
+type importStoreCache struct {
+	mu     sync.Mutex // guards open
+	stores map[importStoreKey]*importer.SpaceStore
+}
+
+type importStoreKey struct {
+	name  string
+	owner ident.AccountID
+}
+
+func (s *server) registerImportRoutes(mux *http.ServeMux) {
+	cache := &importStoreCache{stores: map[importStoreKey]*importer.SpaceStore{}}
+	handle := func(pattern string, handler func(*http.Request, *space.FS, *importer.SpaceStore) (any, error)) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			var out any
+			fs, err := s.Spaces.OwnerView(r.PathValue("space"))
+			if err == nil {
+				out, err = handler(r, fs, cache.storeFor(r.PathValue("space"), fs))
+			}
+			if errors.Is(err, space.ErrFull) {
+				err = &Error{CodeDiskFull, space.ExplainError(err).String()}
+			}
+			s.writeResponse(w, out, err)
+		})
+	}
+	handle("GET /v1/spaces/{space}/room", s.handleImportTarget)
+	handle("GET /v1/spaces/{space}/photos", handleListPhotos)
+	handle("PUT /v1/spaces/{space}/photos", handlePutPhoto)
+	handle("PUT /v1/spaces/{space}/notes", handleAddPhotoMetadata)
+	handle("GET /v1/spaces/{space}/fingerprint", func(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+		return f.Fingerprint(r.Context(), r.FormValue("path"))
+	})
+	handle("GET /v1/spaces/{space}/imports", handleListImports)
+	handle("PUT /v1/spaces/{space}/imports/{id}", handleWriteImportReport)
+	handle("DELETE /v1/spaces/{space}/imports/{id}", func(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+		return f.Undo(r.Context(), importer.ID(r.PathValue("id")), nil)
+	})
+}
+
+func (d *importStoreCache) storeFor(name string, fs *space.FS) *importer.SpaceStore {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	key := importStoreKey{name, fs.Account()}
+	if d.stores[key] == nil {
+		d.stores[key] = importer.NewSpaceStore(fs)
+	}
+	return d.stores[key]
+}
+
+func (s *server) handleImportTarget(r *http.Request, fs *space.FS, f *importer.SpaceStore) (_ any, err error) {
+	var d ImportTarget
+	if s.LanguagePrefs != nil {
+		if w := s.LanguagePrefs.Preferred(r.Context(), fs.Account()); w != nil {
+			d.Language = w.Lang()
+		}
+	}
+	d.FreeBytes, err = f.FreeSpace(r.Context())
+	return d, err
+}
+
+func handleListPhotos(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+	list := []importer.ExistingFile{}
+	err := f.WalkExisting(r.Context(), func(h importer.ExistingFile) { list = append(list, h) })
+	return list, err
+}
+
+func handlePutPhoto(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+	var a importer.IncomingFile
+	err := json.Unmarshal([]byte(r.URL.Query().Get("arrival")), &a)
+	if err != nil || a.Size != r.ContentLength || a.Size <= 0 || !a.ModTime.IsZero() && !space.IsValidFileTime(a.ModTime) {
+		return nil, badImportRequestError()
+	}
+	return nil, f.Put(r.Context(), a, r.Body)
+}
+
+func handleAddPhotoMetadata(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+	var a importer.IncomingFile
+	if json.NewDecoder(io.LimitReader(r.Body, maxBodyBytes)).Decode(&a) != nil {
+		return nil, badImportRequestError()
+	}
+	return nil, f.AddMissingMetadata(r.Context(), a)
+}
+
+func badImportRequestError() error {
+	return &Error{CodeBadRequest, "This box could not read the request. Nothing was changed. Use a redhen of the same version as the box."}
+}
+
+func handleListImports(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+	all, err := f.ListImports(r.Context())
+	list := []PastImport{}
+	for _, i := range all {
+		list = append(list, PastImport{i.ID, i.ReportFile.Path})
+	}
+	return list, err
+}
+
+func handleWriteImportReport(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+	text, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxImportReportBytes))
+	if err != nil {
+		return nil, space.ErrUploadTruncated
+	}
+	id := importer.ID(r.PathValue("id"))
+	reportPath, err := f.WriteReport(r.Context(), id, r.URL.Query().Get("name"), string(text))
+	return PastImport{id, reportPath}, err
+}

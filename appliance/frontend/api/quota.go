@@ -1,0 +1,123 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// BoxQuota is the room that this box gives to others than its keeper, in bytes.
+type BoxQuota struct {
+	// LimitBytes is zero where there is no bound. Others is what counts against it.
+	LimitBytes   int64 `json:"given"`
+	UsedByOthers int64 `json:"others"`
+	// LimitUnconfirmed: it was exceeded before it was a bound, and is none yet.
+	LimitUnconfirmed bool        `json:"unconfirmed,omitempty"`
+	Message          string      `json:"sentence"`
+	Users            []UserQuota `json:"people"`
+}
+
+// UserQuota is the room of one person: what they take and may in the circle, and what this box gives them. nil: no bound.
+type UserQuota struct {
+	Login            string `json:"login"`
+	Name             string `json:"name"`
+	UsedBytes        int64  `json:"takes"`
+	CircleLimitBytes *int64 `json:"may,omitempty"`
+	BoxLimitBytes    *int64 `json:"here,omitempty"`
+	Message          string `json:"sentence"`
+}
+
+// SetQuotaRequest sets room, and so confirms it.
+type SetQuotaRequest struct {
+	// Login is a login name; empty: all but the keeper together.
+	Login string `json:"for,omitempty"`
+	// Bytes is nil for no bound; for all together, so is zero.
+	Bytes *int64 `json:"bytes,omitempty"`
+}
+
+func (s *server) handleGetQuota(r *http.Request) (any, error) {
+	report, err := s.Status.Report(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	settings, err := s.Circle.BoxSettings()
+	if err != nil {
+		return nil, err
+	}
+	accounts, err := s.Circle.Accounts()
+	w, box, names := i18n.English(), report.BoxByID(s.BoxInfo().ID), account.DisplayNames(accounts)
+	quota := BoxQuota{LimitBytes: box.QuotaBytes, UsedByOthers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []UserQuota{}}
+	quota.Message = stringOrDefault(report.DescribeBoxQuota(w, box.ID), w.Translate("room.given.all"))
+	for _, a := range accounts {
+		if p, known := report.Quotas.Users[a.ID]; known {
+			userQuota := UserQuota{Login: a.Name, Name: names[a.ID], UsedBytes: p.Used, CircleLimitBytes: p.Limit, Message: report.Quotas.DescribeUsage(w, a.ID)}
+			if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
+				userQuota.BoxLimitBytes = &limit
+			}
+			quota.Users = append(quota.Users, userQuota)
+		}
+	}
+	return quota, err
+}
+
+func (s *server) handleSetQuota(r *http.Request) (any, error) {
+	var g SetQuotaRequest
+	if err := decodeRequest(r, &g); err != nil {
+		return nil, err
+	}
+	by, err := s.keeperAccountID()
+	if err != nil {
+		return nil, err
+	}
+	bytes := int64(-1)
+	if g.Bytes != nil {
+		if bytes = *g.Bytes; bytes < 0 {
+			return nil, &Error{CodeBadRequest, "Room cannot be less than none. Nothing was changed. Give 0 or more."}
+		}
+	}
+	if g.Login == "" {
+		err = s.Circle.UpdateBoxSettings(r.Context(), by, func(w *circlestate.BoxSettings) { w.CircleQuota, w.QuotaConfirmed = max(0, bytes), true })
+	} else {
+		err = s.setUserQuota(r.Context(), by, g.Login, bytes)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.handleGetQuota(r)
+}
+
+func (s *server) setUserQuota(ctx context.Context, by ident.AccountID, login string, bytes int64) error {
+	user, err := s.Circle.Account(login)
+	if err != nil {
+		return err
+	}
+	report, err := s.Status.Report(ctx)
+	if err != nil {
+		return err
+	}
+	if waiting := report.Quotas.DescribePendingUpdates(i18n.English()); waiting != "" {
+		return &Error{CodeBadRequest, "Nothing was changed. " + waiting}
+	}
+	if err = s.Circle.SetUserQuota(ctx, by, user.ID, bytes); errors.Is(err, circle.ErrKeeperHasNoQuota) {
+		return &Error{CodeBadRequest, "A keeper’s own files have no limit at their box. Nothing was changed. Name somebody else."}
+	}
+	return err
+}
+
+// Quota returns the room that the box gives.
+func (c *Client) Quota(ctx context.Context) (r BoxQuota, err error) {
+	err = c.call(ctx, "GET", "/v1/room", nil, &r)
+	return r, err
+}
+
+// SetQuota changes it, and returns how it is then.
+func (c *Client) SetQuota(ctx context.Context, g SetQuotaRequest) (r BoxQuota, err error) {
+	err = c.call(ctx, "PUT", "/v1/room", g, &r)
+	return r, err
+}

@@ -1,0 +1,80 @@
+package caldav
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/davxml"
+)
+
+// readAheadBytes is how many bytes of items are read before an answer begins.
+const readAheadBytes = 8 << 20
+
+// A row is one response of a report.
+type reportRow struct {
+	href      string
+	status    int // 0 for an item
+	item      organizer.Item
+	needsLoad bool // only the item's name is known
+	content   []byte
+}
+
+func (q *requestState) rowsForItems(items []organizer.Item) []reportRow {
+	rows := make([]reportRow, len(items))
+	for i, it := range items {
+		rows[i] = reportRow{href: q.target.collectionHref(q.target.collectionName) + it.Name, item: it}
+	}
+	return rows
+}
+
+// writeReport answers a report. An item whose bytes cannot be had now fails all of it: a program would pass
+// over that one, keep the token, and never ask again.
+func (q *requestState) writeReport(c organizer.Collection, requested davxml.PropRequest, rows []reportRow, trailerXML string) error {
+	d := protocolNamesFor(c.Kind)
+	data := davxml.Name(d.namespace, d.dataProp)
+	withData := slices.Contains(requested.Names, data)
+	loaded := 0
+	for size := 0; loaded < len(rows) && size < readAheadBytes; loaded++ {
+		if err := q.loadRow(c, &rows[loaded], withData); err != nil {
+			return err
+		}
+		size += len(rows[loaded].content)
+	}
+	a := q.beginMultistatus(requested)
+	for i, r := range rows {
+		if i >= loaded && q.loadRow(c, &r, withData) != nil {
+			panic(http.ErrAbortHandler)
+		}
+		if r.status != 0 {
+			a.WriteStatus(r.href, r.status)
+			continue
+		}
+		props := q.itemResource(r.item).props
+		if withData {
+			props[data] = davxml.EscapeText(string(r.content))
+		}
+		a.writeResource(davResource{r.href, props})
+	}
+	a.End(trailerXML)
+	return nil
+}
+
+// loadRow reads the item of a row if that is needed.
+func (q *requestState) loadRow(c organizer.Collection, r *reportRow, withData bool) (err error) {
+	if r.status != 0 || !withData && !r.needsLoad {
+		return nil
+	}
+	r.item, r.content, err = q.organizer.Read(q.ctx(), q.Files, c, r.item.Name)
+	switch {
+	case errors.Is(err, space.ErrNotFound):
+		r.status = http.StatusNotFound
+	case errors.Is(err, space.ErrContentLost): // they never come, and the others must
+		r.status = http.StatusInternalServerError
+	default:
+		return err
+	}
+	return nil
+}

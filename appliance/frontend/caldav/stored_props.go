@@ -1,0 +1,209 @@
+package caldav
+
+import (
+	"encoding/xml"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/davxml"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// Keys of stored properties, beside those of package organizer.
+const (
+	// deadPropKeyPrefix begins the key of one that means nothing here; its namespace, a space and its name follow. Its value is XML.
+	deadPropKeyPrefix = "caldav "
+	// componentsPropKey names what a calendar was made for, with spaces between.
+	componentsPropKey = "caldav.components"
+)
+
+// maxPropChanges is how many properties one request changes.
+const maxPropChanges = 64
+
+// plainTextPropKeys returns the keys of the properties that pages show too. Their values are plain text.
+func plainTextPropKeys() map[xml.Name]string {
+	return map[xml.Name]string{
+		davName("displayname"): organizer.TitleProp,
+		davxml.Name(davxml.NamespaceAppleICal, "calendar-color"): organizer.ColourProp,
+		davxml.Name(davxml.NamespaceAppleICal, "calendar-order"): organizer.SortOrderProp,
+	}
+}
+
+// decodeStoredProps returns those that programs have set.
+func decodeStoredProps(stored map[string][]byte) map[xml.Name]string {
+	props := map[xml.Name]string{}
+	for key, value := range stored {
+		if name, ok := strings.CutPrefix(key, deadPropKeyPrefix); ok {
+			at := strings.LastIndexByte(name, ' ')
+			props[davxml.Name(name[:max(at, 0)], name[at+1:])] = strings.TrimPrefix(string(value), " ")
+		}
+	}
+	for name, key := range plainTextPropKeys() {
+		if value := stored[key]; len(value) > 0 {
+			props[name] = davxml.EscapeText(string(value))
+		}
+	}
+	return props
+}
+
+// supportedComponents returns what a calendar is for. It tells apps where to offer it; whatever they put there is kept.
+func supportedComponents(c organizer.Collection) []string {
+	all := []string{"VEVENT", "VTODO", "VJOURNAL"}
+	chosen := slices.DeleteFunc(slices.Clone(all), func(s string) bool { return !strings.Contains(string(c.Props[componentsPropKey]), s) })
+	if len(chosen) == 0 {
+		return all
+	}
+	return chosen
+}
+
+// isProtectedProp reports whether a property is one that this door works out.
+func isProtectedProp(n xml.Name) bool {
+	computed := map[string]string{
+		davxml.NamespaceDAV: "resourcetype getetag getcontenttype getcontentlength getlastmodified sync-token supported-report-set owner " +
+			"current-user-principal current-user-privilege-set principal-collection-set",
+		davxml.NamespaceCalDAV:         "supported-calendar-component-set supported-calendar-data supported-collation-set max-resource-size",
+		davxml.NamespaceCardDAV:        "supported-address-data supported-collation-set max-resource-size",
+		davxml.NamespaceCalendarServer: "getctag",
+	}
+	return slices.Contains(strings.Fields(computed[n.Space]), n.Local)
+}
+
+// A change is the properties that a request sets and removes.
+type propUpdate struct {
+	props              map[string][]byte // by their keys; nil for one that is removed
+	accepted, rejected []xml.Name
+}
+
+func parsePropUpdate(body *davxml.Element) (propUpdate, error) {
+	c := propUpdate{props: map[string][]byte{}}
+	for _, step := range body.ValidChildren() {
+		for _, p := range step.Child(davxml.NamespaceDAV, "prop").ValidChildren() {
+			c.add(p, step.Is(davxml.NamespaceDAV, "remove"))
+		}
+	}
+	size := 0
+	for key, value := range c.props {
+		size += len(key) + len(value)
+	}
+	if len(c.accepted)+len(c.rejected) > maxPropChanges || size > catalog.MaxPropsSize/2 {
+		return c, space.ErrLimitExceeded
+	}
+	return c, nil
+}
+
+func (c *propUpdate) add(p *davxml.Element, remove bool) {
+	if isProtectedProp(p.Name) {
+		c.rejected = append(c.rejected, p.Name)
+		return
+	}
+	key, isPlainText := plainTextPropKeys()[p.Name]
+	value := []byte(p.Text())
+	if !isPlainText { // behind a space, so that an empty one is still there
+		key, value = deadPropKeyPrefix+p.Name.Space+" "+p.Name.Local, []byte(" "+p.InnerXML())
+	}
+	if remove || len(value) == 0 {
+		value = nil
+	}
+	c.props[key], c.accepted = value, append(c.accepted, p.Name)
+}
+
+// handleProppatch changes all properties or none. Apple's programs keep their default alarms at a home.
+func (q *requestState) handleProppatch() error {
+	body, err := davxml.ReadBody(q.Request)
+	if err != nil {
+		return err
+	}
+	c, err := parsePropUpdate(body)
+	if err != nil {
+		return err
+	}
+	if len(c.accepted)+len(c.rejected) == 0 {
+		return newStatusError(http.StatusBadRequest, "")
+	}
+	folder, err := q.folderPath()
+	if err != nil {
+		return err
+	}
+	if folder == "" {
+		c.accepted, c.rejected = nil, append(c.accepted, c.rejected...)
+	}
+	status := http.StatusFailedDependency
+	if len(c.rejected) == 0 {
+		result, err := q.Files.SetProps(q.ctx(), folder, c.props, space.WriteOptions{})
+		if err != nil {
+			return err
+		}
+		q.setWriteHeaders(result)
+		status = http.StatusOK
+	}
+	a := davxml.BeginMultistatus(q.Writer, davxml.PropRequest{}, slices.Concat(c.accepted, c.rejected)...)
+	a.WritePropStatuses(q.target.href(), davxml.PropStatus{Code: status, Names: c.accepted}, davxml.PropStatus{Code: http.StatusForbidden, Names: c.rejected})
+	a.End()
+	return nil
+}
+
+// folderPath returns the path in the space of a home or a collection; else "".
+func (q *requestState) folderPath() (string, error) {
+	switch q.target.level {
+	case levelHome:
+		home, err := q.organizer.EnsureHomeFolder(q.ctx(), q.Files, q.target.kind)
+		return home.Path, err
+	case levelCollection:
+		c, err := q.loadCollection()
+		return c.Path, err
+	}
+	return "", nil
+}
+
+// handleMakeCollection makes a calendar or an address book, whichever its home holds.
+func (q *requestState) handleMakeCollection() error {
+	d := protocolNamesFor(q.target.kind)
+	if q.target.level < levelCollection {
+		return q.methodNotAllowed()
+	}
+	if q.target.level == levelItem || q.Request.Method == "MKCALENDAR" && q.target.kind != organizer.KindCalendar {
+		return newStatusError(http.StatusForbidden, "<"+d.xmlPrefix+d.collectionType+"-collection-location-ok/>")
+	}
+	body, err := davxml.ReadBody(q.Request)
+	if err != nil {
+		return err
+	}
+	props, err := q.initialProps(body)
+	if err != nil {
+		return err
+	}
+	a, err := q.organizer.CreateCollection(q.ctx(), q.Files, q.target.kind, q.target.collectionName, props)
+	if errors.Is(err, space.ErrExists) {
+		return &davxml.StatusError{Status: http.StatusMethodNotAllowed, Condition: "<d:resource-must-be-null/>", Err: err}
+	}
+	if err != nil {
+		return err
+	}
+	return q.respondToWrite(a, true)
+}
+
+// initialProps returns the properties with which a collection is to be made. A type that is not
+// that of its home is refused: Apple's programs would make a subscription so, and find an empty calendar.
+func (q *requestState) initialProps(body *davxml.Element) (map[string][]byte, error) {
+	c, err := parsePropUpdate(body)
+	if err != nil {
+		return nil, err
+	}
+	for _, set := range body.ChildrenNamed(davxml.NamespaceDAV, "set") {
+		d, prop := protocolNamesFor(q.target.kind), set.Child(davxml.NamespaceDAV, "prop")
+		if t := prop.Child(davxml.NamespaceDAV, "resourcetype"); t != nil && t.Child(d.namespace, d.collectionType) == nil {
+			return nil, newStatusError(http.StatusForbidden, "<d:valid-resourcetype/>")
+		}
+		for _, name := range []string{"VEVENT", "VTODO", "VJOURNAL"} {
+			if slices.ContainsFunc(prop.Child(davxml.NamespaceCalDAV, "supported-calendar-component-set").ValidChildren(),
+				func(comp *davxml.Element) bool { return strings.EqualFold(comp.Attr("name"), name) }) {
+				c.props[componentsPropKey] = append(c.props[componentsPropKey], name+" "...)
+			}
+		}
+	}
+	return c.props, nil
+}

@@ -1,0 +1,48 @@
+package nextcloud
+
+import (
+	"context"
+	"net/url"
+
+	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/nextcloud/mounts"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// searchProviders says what the search field of the phones can find.
+func (q *request) searchProviders() (any, error) {
+	return []any{jsonObject{"id": "files", "name": q.translator().Translate("nav.files"), "order": 0}}, nil
+}
+
+// maxNameSearchResults is how many files that field shows.
+const maxNameSearchResults = 100
+
+// searchByName answers it.
+func (q *request) searchByName() (any, error) {
+	term := q.r.URL.Query().Get("term")
+	found, err := q.queryMounts(true, func(ctx context.Context, m mounts.Mount) ([]space.Info, error) {
+		found, _, err := m.Files.Search(ctx, term, maxNameSearchResults)
+		return found, err
+	})
+	entries := []any{}
+	for _, info := range found[:min(len(found), maxNameSearchResults)] {
+		dir, _ := space.Split(info.TreePath())
+		name := q.user.Login
+		if info.Mount.IsAlbum() {
+			name = circlestate.AlbumName(info.Mount.Space)
+		}
+		page := url.URL{Path: "/files/" + name + info.Path}
+		entry := jsonObject{
+			"title": info.Name, "subline": dir, "resourceUrl": q.origin() + page.EscapedPath(), "thumbnailUrl": "", "icon": "", "rounded": false,
+			"attributes": jsonObject{"fileId": info.Mount.FileID(info.NodeID), "path": info.TreePath()},
+		}
+		if info.IsDir {
+			entry["icon"] = "icon-folder"
+		} else if thumbnail.MayHaveThumbnail(info.Name, info.Size) {
+			entry["thumbnailUrl"] = q.origin() + "/index.php/core/preview?x=128&y=128&fileId=" + info.Mount.FileID(info.NodeID)
+		}
+		entries = append(entries, entry)
+	}
+	return jsonObject{"name": q.translator().Translate("nav.files"), "isPaginated": false, "entries": entries, "cursor": nil}, err
+}

@@ -1,0 +1,80 @@
+package nextcloud
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+)
+
+// notificationsPath is the list that the apps show when they ask for it; redhen sends no push.
+const notificationsPath = "/apps/notifications/api/v2/notifications"
+
+// What somebody has wiped away stays away at all houses and in all their apps, for a week: then it is told again, if it still holds.
+const (
+	dismissedProp   = "redhen:dismissed" // of the top folder: "ID SECOND" in lines
+	dismissDuration = 7 * 24 * time.Hour
+)
+
+// noticeID is positive, and fits Java's int.
+func noticeID(n status.Notification) int64 { return int64(crc32.ChecksumIEEE([]byte(n.Key))>>2) + 1 }
+
+// activeNotices returns what the person must know and has not wiped away, and when they wiped the others.
+func (q *request) activeNotices() ([]status.Notification, map[int64]int64, error) {
+	all, err := q.cfg.Notices(q.r.WithContext(i18n.NewContext(q.r.Context(), q.translator())), q.user.ID, q.user.Login)
+	if err != nil || len(all) == 0 {
+		return nil, nil, err
+	}
+	root, _ := q.user.Files.Stat(q.r.Context(), "/") // where the files cannot be read, notices matter most
+	dismissed := map[int64]int64{}
+	for line := range strings.Lines(string(root.Props[dismissedProp])) {
+		var id, dismissedAt int64
+		if _, err := fmt.Sscan(line, &id, &dismissedAt); err == nil && q.cfg.Now().Sub(time.Unix(dismissedAt, 0)).Abs() < dismissDuration {
+			dismissed[id] = dismissedAt
+		}
+	}
+	return slices.DeleteFunc(all, func(n status.Notification) bool { return dismissed[noticeID(n)] != 0 }), dismissed, nil
+}
+
+func (q *request) listNotifications() (any, error) {
+	notices, _, err := q.activeNotices()
+	list := []any{}
+	for _, n := range notices {
+		since := cmp.Or(n.Since, q.cfg.Now().Truncate(time.Hour))
+		list = append(list, jsonObject{
+			"notification_id": noticeID(n), "app": "redhen", "user": q.user.Login, "datetime": since.UTC().Format("2006-01-02T15:04:05-07:00"),
+			"object_type": "circle", "object_id": formatInt(noticeID(n)), "link": q.origin() + n.Path, "icon": "", "actions": []any{},
+			"subject": n.Title, "subjectRich": "", "subjectRichParameters": jsonObject{},
+			"message": n.Text, "messageRich": "", "messageRichParameters": jsonObject{},
+		})
+	}
+	return list, err
+}
+
+// dismissNotifications wipes one notice away, or all.
+func (q *request) dismissNotifications() (any, error) {
+	notices, dismissed, err := q.activeNotices()
+	id, parseErr := strconv.ParseInt(path.Base(q.path), 10, 64)
+	notices = slices.DeleteFunc(notices, func(n status.Notification) bool { return parseErr == nil && noticeID(n) != id })
+	if err != nil || len(notices) == 0 {
+		return []any{}, err
+	}
+	for _, n := range notices {
+		dismissed[noticeID(n)] = q.cfg.Now().Unix()
+	}
+	var lines []byte
+	for _, id := range slices.Sorted(maps.Keys(dismissed)) {
+		lines = fmt.Appendln(lines, id, dismissed[id])
+	}
+	_, err = q.user.Files.SetProps(q.r.Context(), "/", map[string][]byte{dismissedProp: lines}, space.WriteOptions{})
+	return []any{}, err
+}

@@ -1,0 +1,104 @@
+package nextcloud
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/davxml"
+	"redhen/appliance/frontend/nextcloud/mounts"
+	"redhen/appliance/frontend/nextcloud/search"
+	"redhen/appliance/frontend/nextcloud/syncguard"
+)
+
+// serveSearch answers a SEARCH: the phones' page of photos, among others.
+func (q *request) serveSearch() error {
+	body, err := davxml.ReadBody(q.r)
+	if err != nil {
+		return err
+	}
+	s, err := search.Parse(body)
+	if err != nil {
+		return err
+	}
+	root, dir, err := q.splitUserPath(filesRoot, path.Join(davRoot, strings.TrimPrefix(s.Scope, davRoot)))
+	if err != nil {
+		return err
+	}
+	if unescaped, err := url.PathUnescape(dir); err == nil && unescaped != dir && !q.pathExists(dir) { // the apps write it as it is, the RFC escaped
+		dir = unescaped
+	}
+	if dir, err = q.enterMount(dir); err != nil {
+		return err
+	}
+	return q.runSearch(s, root, dir)
+}
+
+func (q *request) pathExists(p string) bool {
+	in, p, err := q.resolveMount(p)
+	if err == nil {
+		_, err = in.Files.Stat(q.r.Context(), p)
+	}
+	return err == nil
+}
+
+// serveFavourites answers the REPORT by which the iPhone asks for them.
+func (q *request) serveFavourites(root, dir string) error {
+	body, err := davxml.ReadBody(q.r)
+	if err != nil {
+		return err
+	}
+	if body.Child(davxml.NamespaceOwnCloud, "filter-rules").Child(davxml.NamespaceOwnCloud, "favorite") == nil {
+		return &davxml.StatusError{Status: http.StatusForbidden, Condition: "<d:supported-report/>"}
+	}
+	return q.runSearch(search.FavouritesQuery(davxml.ParsePropRequest(body)), root, dir)
+}
+
+// runSearch looks below a folder of the request's space; from the top one also in the albums.
+func (q *request) runSearch(s *search.Query, root, dir string) error {
+	if err := q.admitListing(syncguard.RegularListing); err != nil {
+		return err
+	}
+	query := func(ctx context.Context, m mounts.Mount) ([]space.Info, error) { return s.SearchMount(ctx, m, dir) }
+	found, err := q.queryMounts(q.isAlbumParent(dir) && !s.Shallow, query)
+	if err != nil {
+		return err
+	}
+	if found = s.Paginate(found); wantsSizes(s.RequestedProps) {
+		mounts.FillFolderSizes(q.r.Context(), found)
+	}
+	return q.writeMultistatus(root, s.RequestedProps, found)
+}
+
+// albumSearchTimeout is how long a search waits for albums.
+const albumSearchTimeout = 5 * time.Second
+
+// queryMounts returns what look finds in the request's space, and in those albums that answer.
+func (q *request) queryMounts(includeAlbums bool, query func(context.Context, mounts.Mount) ([]space.Info, error)) ([]mounts.Entry, error) {
+	all := []mounts.Mount{q.mount}
+	found, err := query(q.r.Context(), q.mount)
+	if err == nil && includeAlbums {
+		var albums []mounts.Mount
+		albums, err = q.tree.NamedAlbums(q.r.Context())
+		all = append(all, albums...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	lists := slices.Concat([][]space.Info{found}, make([][]space.Info, len(all)-1))
+	mounts.ForEachAlbum(q.r.Context(), albumSearchTimeout, all[1:], func(ctx context.Context, i int) {
+		lists[i+1], _ = query(ctx, all[i+1]) // the others matter more
+	})
+	var entries []mounts.Entry
+	for i, list := range lists {
+		for _, info := range list {
+			entries = append(entries, all[i].NewEntry(info))
+		}
+	}
+	return entries, nil
+}

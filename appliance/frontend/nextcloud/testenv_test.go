@@ -1,0 +1,248 @@
+package nextcloud_test
+
+import (
+	"context"
+	"encoding/json"
+	"encoding/xml"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+
+	"redhen/appliance/account"
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/files/upload"
+	"redhen/appliance/frontend/nextcloud"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+)
+
+const (
+	testLogin       = "mia"
+	password        = "her own password"
+	testAppPassword = "hen-00000-11111-22222-33333"
+	userFilesPath   = "/remote.php/dav/files/mia"
+
+	androidAgent = "Mozilla/5.0 (Android) Nextcloud-android/3.33.0"
+	iPhoneAgent  = "Mozilla/5.0 (iOS) Nextcloud-iOS/7.1.0"
+	desktopAgent = "Mozilla/5.0 (Linux) mirall/3.7.3 (Nextcloud)"
+)
+
+// testEnv is the door of one box with one person.
+type testEnv struct {
+	t              testing.TB
+	handler        http.Handler
+	store          *spacetest.Store
+	userFS         *space.FS
+	partitioned    bool
+	hasUncommitted bool // it shows writes that are not decided
+	authErr        error
+	notices        []status.Notification
+	revoked        []string // device passwords
+}
+
+func newTestEnv(t testing.TB) *testEnv {
+	w := &testEnv{t: t, store: spacetest.New(t)}
+	w.store.DurableCopies = 2
+	w.userFS = space.New(space.Config{Store: w.store, Account: "a1", Usage: func(context.Context) (space.Usage, error) {
+		return space.Usage{Used: 25, Available: 75, Known: true}, nil
+	}})
+	uploads := upload.NewManager(nil)
+	t.Cleanup(uploads.Close)
+	w.handler = nextcloud.New(nextcloud.Config{
+		Authenticator: w, AppPasswords: w, Uploads: uploads, Thumbnails: thumbnail.New(thumbnail.Config{}), Organizer: organizer.New(), Purge: w.purge, Now: w.store.Now,
+		Notices: func(*http.Request, ident.AccountID, string) ([]status.Notification, error) {
+			return append([]status.Notification(nil), w.notices...), nil
+		},
+	}).Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.WriteHeader(http.StatusTeapot)
+		io.Copy(w, r.Body)
+	}))
+	if _, err := w.userFS.Mkdir(t.Context(), "/Photos", space.WriteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+func (w *testEnv) Authenticate(_ context.Context, name, secret string) (nextcloud.User, error) {
+	if w.authErr != nil {
+		return nextcloud.User{}, w.authErr
+	}
+	if account.NormalizeLoginName(name) != testLogin || secret != password && secret != testAppPassword {
+		return nextcloud.User{}, account.ErrWrongCredentials
+	}
+	return nextcloud.User{ID: "a1", Login: testLogin, FullName: "Mia <M>", Space: 0xfedcba9876543210, Files: w.userFS, ReadState: w}, nil
+}
+
+func (w *testEnv) IssueAppPasswordForClient(context.Context, string, string) (string, error) {
+	return testAppPassword, nil
+}
+
+func (w *testEnv) RevokeAppPasswordBySecret(_ context.Context, _, secret string) error {
+	w.revoked = append(w.revoked, secret)
+	return nil
+}
+
+func (w *testEnv) Barrier(context.Context) error {
+	if w.partitioned {
+		return space.ErrBoxBehindClient
+	}
+	return nil
+}
+
+func (w *testEnv) ReadToken(context.Context) (string, bool, error) {
+	return "mark", w.hasUncommitted, nil
+}
+func (w *testEnv) CheckReadToken(context.Context, string) error { return nil }
+
+func (w *testEnv) purge(ctx context.Context, user nextcloud.User, node catalog.NodeID) error {
+	rows, _ := w.store.ListTrash(ctx, "", 100)
+	op := catalog.Op{Kind: catalog.Purge}
+	for _, r := range rows {
+		if node == catalog.Root || node == r.Entry.Node {
+			op.PurgeRefs = append(op.PurgeRefs, r.Ref())
+		}
+	}
+	if len(op.PurgeRefs) == 0 {
+		return space.ErrNotFound
+	}
+	_, _, err := w.store.Write(ctx, user.ID, op, 0)
+	return err
+}
+
+// testClient is a program at the door.
+type testClient struct {
+	*testEnv
+	userAgent, password string
+}
+
+func (w *testEnv) newClient(userAgent string) testClient {
+	return testClient{w, userAgent, testAppPassword}
+}
+
+func (a testClient) withPassword(password string) testClient {
+	a.password = password
+	return a
+}
+
+type response struct{ *httptest.ResponseRecorder }
+
+func (a testClient) send(method, target string, body io.Reader, header ...string) response {
+	r := httptest.NewRequestWithContext(a.t.Context(), method, "https://hens.example"+target, body)
+	r.Header.Set("User-Agent", a.userAgent)
+	if a.password != "" {
+		r.SetBasicAuth(testLogin, a.password)
+	}
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+	w := httptest.NewRecorder()
+	a.handler.ServeHTTP(w, r)
+	return response{w}
+}
+
+// expectStatus sends a request that must get a status.
+func (a testClient) expectStatus(status int, method, target, body string, header ...string) response {
+	a.t.Helper()
+	got := a.send(method, target, strings.NewReader(body), header...)
+	if got.Code != status {
+		a.t.Fatalf("%s %s: %d, want %d: %s", method, target, got.Code, status, got.Body)
+	}
+	return got
+}
+
+// assertFileContent checks the bytes of a file.
+func (a testClient) assertFileContent(path, want string) {
+	a.t.Helper()
+	if got := a.expectStatus(200, "GET", userFilesPath+path, "").Body.String(); got != want {
+		a.t.Errorf("%s has %d bytes %.20q, want %d %.20q", path, len(got), got, len(want), want)
+	}
+}
+
+// jsonValue returns the value in a JSON answer that keys lead to, nil when there is none.
+func (a response) jsonValue(path string) (v any) {
+	_ = json.Unmarshal(a.Body.Bytes(), &v) // then there is none
+	for key := range strings.SplitSeq(path, "/") {
+		if list, ok := v.([]any); ok && key == "0" && len(list) > 0 {
+			v = list[0]
+			continue
+		}
+		o, _ := v.(map[string]any)
+		v = o[key]
+	}
+	return v
+}
+
+// propRow is one response of a list: "href", and the properties of its first propstat by their written names.
+type propRow map[string]string
+
+// parseRows reads a list as the iPhone does: by the letters of its prefixes, and the first propstat alone.
+func (a response) parseRows(t testing.TB) (rows []propRow) {
+	t.Helper()
+	var open []string
+	var propstats int
+	for d := xml.NewDecoder(strings.NewReader(a.Body.String())); ; {
+		token, err := d.RawToken()
+		if err == io.EOF {
+			return rows
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := ""
+		switch token := token.(type) {
+		case xml.StartElement:
+			open = append(open, token.Name.Space+":"+token.Name.Local)
+			if at := strings.Join(open, " "); at == "d:multistatus d:response" {
+				rows, propstats = append(rows, propRow{}), 0
+			} else if at == "d:multistatus d:response d:propstat" {
+				propstats++
+			}
+		case xml.EndElement:
+			open = open[:len(open)-1]
+			continue
+		case xml.CharData:
+			text = string(token)
+		}
+		at := strings.Join(open, " ")
+		if name, ok := strings.CutPrefix(at, "d:multistatus d:response d:propstat d:prop "); ok && propstats == 1 {
+			rows[len(rows)-1][name] += text
+		} else if at == "d:multistatus d:response d:href" {
+			plain, _ := url.PathUnescape(text) // a wrong one is found wrong
+			rows[len(rows)-1]["href"] += plain
+		}
+	}
+}
+
+func rowPaths(rows []propRow) (list []string) {
+	for _, r := range rows {
+		list = append(list, strings.TrimPrefix(r["href"], userFilesPath))
+	}
+	return list
+}
+
+// propElement is the XML that names properties such as "d:getetag".
+func propElement(names string) string {
+	return "<d:prop><" + strings.Join(strings.Fields(names), "/><") + "/></d:prop>"
+}
+
+const xmlNamespaces = ` xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns" xmlns:nc="http://nextcloud.org/ns"`
+
+func propfindBody(names string) string {
+	return `<?xml version="1.0" encoding="UTF-8"?><d:propfind` + xmlNamespaces + `>` + propElement(names) + `</d:propfind>`
+}
+
+func searchBody(names, scope, where, rest string) string {
+	return `<?xml version="1.0"?><d:searchrequest` + xmlNamespaces + `><d:basicsearch><d:select>` + propElement(names) + `</d:select><d:from><d:scope><d:href>` + scope +
+		`</d:href><d:depth>infinity</d:depth></d:scope></d:from><d:where>` + where + `</d:where>` + rest + `</d:basicsearch></d:searchrequest>`
+}
+
+func comparisonXML(operator, prop, literal string) string {
+	return "<d:" + operator + ">" + propElement(prop) + "<d:literal>" + literal + "</d:literal></d:" + operator + ">"
+}

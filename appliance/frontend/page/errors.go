@@ -1,0 +1,125 @@
+package page
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/drill"
+	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
+	"redhen/provision/pair"
+	"redhen/provision/qr"
+	"redhen/provision/roster"
+	"redhen/provision/ticket"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Errors of forms.
+var (
+	// ErrWrongClaimCode says that the code is wrong, or missing.
+	ErrWrongClaimCode = errors.New("pages: wrong claim code")
+	// ErrClaimWindowClosed says that the box waits for no one any more until it is plugged in again.
+	ErrClaimWindowClosed = errors.New("pages: the time to claim the box is over")
+	// ErrFormTooLarge says that a form is larger than any of ours.
+	ErrFormTooLarge = errors.New("pages: form too large")
+)
+
+// FormErrorMessage returns which field an error is about, and the sentence for it; false
+// when the person can do nothing about it.
+func FormErrorMessage(w *i18n.Translator, err error) (field, text string, ok bool) {
+	if slow, is := errors.AsType[*account.ThrottledError](err); is {
+		return "password", w.Translate("error.slow", "wait", w.FormatWaitTime(slow.Wait)), true
+	}
+	if refusal, is := errors.AsType[*pair.RefusalError](err); is {
+		return map[pair.RefusalCode]string{pair.CodeNameTaken: "box", pair.CodeInvalidName: "box"}[refusal.Code], circleErrorMessage(w, refusal), true
+	}
+	if refusal, is := errors.AsType[*circle.JoinError](err); is {
+		return map[string]string{
+			circle.ReasonHouseExists: "house", circle.ReasonNoSuchHouse: "house", circle.ReasonLoginExists: "login", circle.ReasonNoKeeperKey: "login",
+		}[refusal.Reason], circleErrorMessage(w, refusal), true
+	}
+	if refusal, is := errors.AsType[*circle.RefusedError](err); is {
+		key := "error.refused." + string(refusal.Code)
+		if !w.HasMessage(key) {
+			key = "error.refused"
+		}
+		return map[circlestate.ResultCode]string{circlestate.NameTaken: "login"}[refusal.Code], w.Translate(key), true
+	}
+	if refusal, is := errors.AsType[*circle.NameError](err); is && refusal.IsHouseName {
+		_, text, ok = FormErrorMessage(w, refusal.Err)
+		return "house", text, ok
+	}
+	for _, row := range []struct {
+		err   error
+		field string
+		key   string
+	}{
+		{account.ErrWrongCredentials, "password", "error.wrong"},
+		{account.ErrHasherBusy, "password", "error.busy"},
+		{account.ErrInvalidLoginName, "login", "error.login"},
+		{account.ErrReservedLoginName, "login", "error.reserved"},
+		{account.ErrWeakPassword, "password", "error.weak"},
+		{roster.ErrInvalidName, "box", "error.name"},
+		{roster.ErrNameTaken, "box", "error.name-taken"},
+		{ticket.ErrNotTicket, "ticket", "error.no-ticket"},
+		{ticket.ErrIncomplete, "ticket", "error.incomplete"},
+		{ticket.ErrUnsupportedVersion, "ticket", "error.newer"},
+		{qr.ErrNoCode, "photo", "error.no-code"},
+		{qr.ErrFormat, "photo", "error.no-picture"},
+		{qr.ErrTooLarge, "photo", "error.large-picture"},
+		{circle.ErrInCircle, "", "error.in-circle"},
+		{circle.ErrNoCircle, "", "error.no-circle"},
+		{circle.ErrNoAccount, "login", "error.no-account"},
+		{circle.ErrNoBox, "", "error.no-box"},
+		{circle.ErrWrongConfirmation, "confirm", "error.confirm"},
+		{circle.ErrNotKeeper, "", "error.not-keeper"},
+		{account.ErrNoKeeperKey, "", "error.no-word"},
+		{raftnode.ErrPartitioned, "", "error.apart"},
+		{raftnode.ErrNoEligibleBox, "", "error.nobody-willing"},
+		{raftnode.ErrCommitTimeout, "", "error.late"},
+		{context.DeadlineExceeded, "", "error.late"},
+		{ErrWrongClaimCode, "code", "error.code"},
+		{ErrClaimWindowClosed, "code", "error.closed"},
+		{ErrFormTooLarge, "", "error.too-large"},
+	} {
+		if errors.Is(err, row.err) {
+			return row.field, w.Translate(row.key), true
+		}
+	}
+	text = circleErrorMessage(w, err)
+	return "", text, text != ""
+}
+
+// circleErrorMessage is what an error of the packages below says, empty for one of others.
+func circleErrorMessage(w *i18n.Translator, err error) string {
+	if s, ok := circle.Explain(err); ok {
+		return s.Translate(w)
+	}
+	if s, ok := rejoin.Explain(err); ok {
+		return circle.Explanation{Code: s.Code, English: s.English}.Translate(w)
+	}
+	if s, ok := drill.Explain(err); ok {
+		return s.Translate(w)
+	}
+	return ""
+}
+
+// ErrorMessage says in words why something did not work, whatever it was.
+func (q *Request) ErrorMessage(err error) string {
+	if errors.Is(err, account.ErrWrongCredentials) { // of whoever is logged in
+		return q.Translate("error.old-password")
+	}
+	if _, text, ok := FormErrorMessage(q.Translator, err); ok {
+		return text
+	}
+	userErr := space.ExplainErrorIn(q.Translator, err)
+	if userErr.Status == http.StatusInternalServerError {
+		q.Logger.Error("page", "err", err)
+	}
+	return userErr.String()
+}

@@ -1,0 +1,149 @@
+package access
+
+import (
+	"fmt"
+	"html"
+	"html/template"
+	"net/http"
+	"strings"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// requestKind is what a request is for, as far as its sender tells.
+type requestKind int
+
+const (
+	kindSubresource requestKind = iota // a picture, a script, what a form or a script sends; a frame, where browsers tell
+	kindPage                           // a whole page
+	kindPageOrFrame                    // a page or a frame: over plain http browsers do not say which
+	kindNonBrowser                     // no browser asks
+)
+
+func (k *siteRequest) kind() requestKind {
+	accept, hasAccept := k.r.Header["Accept"]
+	switch dest := k.r.Header.Get("Sec-Fetch-Dest"); {
+	case !k.isReadOnly():
+		return kindSubresource
+	case dest == "document":
+		return kindPage
+	case dest != "":
+		return kindSubresource
+	case !hasAccept:
+		return kindNonBrowser
+	case strings.HasPrefix(accept[0], "text/html"):
+		return kindPageOrFrame
+	}
+	return kindSubresource
+}
+
+// RefusalMessageKey returns the key of the words for somebody who is not logged in, and may have come with a link.
+func RefusalMessageKey(s site.Site, withLink bool) string {
+	switch {
+	case withLink:
+		return "gate.link.ended"
+	case s.Audience == circlestate.AudienceLinkHolders:
+		return "gate.link"
+	case s.Audience == circlestate.AudienceMembers:
+		return "gate.makers"
+	}
+	return "gate.circle"
+}
+
+func (k *siteRequest) translator() *i18n.Translator {
+	if k.user.Account == "" {
+		return i18n.ForRequest(k.r)
+	}
+	return k.cfg.LanguagePrefs.ForRequest(k.r, k.user.Account)
+}
+
+// messagePage is a page of the gate's own: one sentence, and perhaps a way on.
+type messagePage struct {
+	Lang, Text, Link, LinkText string
+	// Onward has the browser follow Link by itself; in a frame it goes to Framed instead.
+	Onward bool
+	Framed string
+}
+
+// messagePageTemplate needs no other file: at a site's host name there is none of ours.
+var messagePageTemplate = template.Must(template.New("").Parse(`<!doctype html>
+<html lang="{{.Lang}}"><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<title>{{or .Text .LinkText}}</title><link rel="icon" href="data:,">
+<style>
+html { color-scheme: light dark; font: 1.25rem/1.5 system-ui, sans-serif; background: #fbf7f0; color: #2b2420 }
+main { max-width: 24rem; margin: 28vh auto 0; padding: 0 1rem; text-align: center; text-wrap: balance }
+a { display: inline-block; padding: .55rem 1.4rem; border-radius: 2rem; background: #b3301c; color: #fff; font-size: .9rem; font-weight: 600; text-decoration: none }
+@media (prefers-color-scheme: dark) { html { background: #1c1815; color: #efe7dc } }
+</style>
+{{if .Onward}}<script>location.replace((top === self ? {{.Link}} : {{.Framed}}) + location.hash)</script>
+<noscript><meta http-equiv="refresh" content="0; url={{.Link}}"><main><a href="{{.Link}}">{{.LinkText}}</a></main></noscript>
+{{else}}<main><p>{{.Text}}</p>{{if .Link}}<p><a href="{{.Link}}">{{.LinkText}}</a></p>{{end}}</main>{{end}}
+</html>
+`))
+
+// draftBanner lies over the pages of a draft, and leads back to where it is published. It is ASCII: a page may have any encoding.
+func (k *siteRequest) draftBanner() string {
+	var text strings.Builder
+	for _, r := range k.translator().Translate("gate.draft") {
+		fmt.Fprintf(&text, "&#%d;", r)
+	}
+	return `<aside style="all: initial"><a href="` + html.EscapeString(requestOrigin(k.r)+"/site/"+k.site.Name) + `" target="_top" style="all: initial; position: fixed; z-index: 2147483647; ` +
+		`inset: auto 12px 12px; margin: auto; width: fit-content; padding: 12px 20px; border-radius: 24px; background: #b3301c; color: #fff; cursor: pointer; ` +
+		`font: 600 15px/1.35 system-ui, sans-serif; text-align: center; box-shadow: 0 2px 12px #0006; outline: revert">` + text.String() + "</a></aside>\n"
+}
+
+func (k *siteRequest) writeMessagePage(status int, s messagePage) {
+	s.Lang = k.translator().Lang()
+	k.w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	k.w.Header().Set("Cache-Control", "no-store")
+	k.w.WriteHeader(status)
+	_ = messagePageTemplate.Execute(k.w, s) // the visitor has left
+}
+
+func (k *siteRequest) refuse(status int, key string) {
+	k.writeMessagePage(status, messagePage{Text: k.translator().Translate(key)})
+}
+
+func (k *siteRequest) writeUnavailable(err error) {
+	k.cfg.Logger.Warn("site", "err", err)
+	k.refuse(http.StatusServiceUnavailable, "gate.later")
+}
+
+func (k *siteRequest) redirect(to string) {
+	k.w.Header().Set("Cache-Control", "no-store")
+	k.w.Header().Set("Location", to)
+	k.w.WriteHeader(http.StatusSeeOther)
+}
+
+// MayFollowFormPost reports whether a request may be a step on the way from a form of the circle's pages, such as that to log in.
+// Browsers follow that to no other host name (form-action holds for redirects, too), so a page has to lead on.
+func MayFollowFormPost(r *http.Request) bool {
+	from := r.Header.Get("Sec-Fetch-Site")
+	return from == "same-origin" || from == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/html")
+}
+
+// redirectCrossHost leads a page from the circle's host name to a site's.
+func (k *siteRequest) redirectCrossHost(to string) {
+	if !MayFollowFormPost(k.r) {
+		k.redirect(to)
+		return
+	}
+	k.writeMessagePage(http.StatusOK, messagePage{Onward: true, Link: to, Framed: to, LinkText: k.translator().Translate("onward.link")})
+}
+
+// redirectByFraming leads a whole page to one address and a frame to another, or nowhere if that is empty. No script can read which.
+func (k *siteRequest) redirectByFraming(to, framed string) {
+	h := k.w.Header()
+	h.Del("Access-Control-Allow-Origin")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	if framed == "" {
+		h.Set("X-Frame-Options", "DENY")
+	}
+	if k.kind() != kindPageOrFrame {
+		k.redirect(to)
+		return
+	}
+	k.writeMessagePage(http.StatusOK, messagePage{Onward: true, Link: to, Framed: framed, LinkText: k.translator().Translate("onward.link")})
+}

@@ -1,0 +1,71 @@
+package access_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// testEnv is two houses, and two sites of Ada's: eggs and choir.
+type testEnv struct {
+	*appliancetest.Env
+	t         *testing.T
+	oak, mill *appliancetest.Box
+	ada       ident.AccountID
+	eggs      site.Site
+}
+
+func withTestEnv(t *testing.T, fn func(*testEnv)) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC))) // a simulation begins in 2000
+		c := &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})}
+		c.oak, c.mill = c.StartBox("oak", "Oak Street", c.Net.AddMachine()), c.StartBox("mill", "Mill Lane", c.Net.AddMachine())
+		c.oak.CreateCircle("Henhouse", "ada")
+		c.mill.Join(c.oak, "bert")
+		c.WaitUntil("the level has risen", 10*time.Minute, func() bool { return c.oak.Node().Level() >= sharedspace.MinFormatLevel })
+		ada, err := c.oak.Circle().Account("ada")
+		c.must(err)
+		c.ada = ada.ID
+		c.eggs = c.createSite("eggs")
+		c.createSite("choir")
+		c.WaitForReplication(2, 5*time.Minute)
+		fn(c)
+	})
+}
+
+func (c *testEnv) must(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// createSite makes a site whose page says "all about NAME", and whose draft "soon about NAME".
+func (c *testEnv) createSite(name string) site.Site {
+	s, err := c.oak.Sites().Create(c.t.Context(), c.ada, site.CreateOptions{Title: name})
+	c.must(err)
+	files, err := c.oak.Sites().EditorView(c.ada, name)
+	c.must(err)
+	for top, text := range map[string]string{site.PublicDir: "all about ", site.DraftDir: "soon about "} {
+		_, err = files.EnsureFolder(c.t.Context(), top)
+		c.must(err)
+		_, err = files.Put(c.t.Context(), top+"/index.html", strings.NewReader(text+name), space.PutOptions{})
+		c.must(err)
+	}
+	return s
+}
+
+// setAudience gives eggs another audience, and waits until both houses know.
+func (c *testEnv) setAudience(a circlestate.Audience) {
+	c.must(c.oak.Sites().SetAudience(c.t.Context(), c.ada, "eggs", a))
+	time.Sleep(2 * time.Second)
+}

@@ -1,0 +1,174 @@
+package render
+
+import (
+	"context"
+	"io/fs"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/site/templates"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+type fileContents = map[string]string
+
+// testEnv is one site in a real catalog, and a press for it.
+type testEnv struct {
+	testing.TB
+	store    *spacetest.Store
+	editorFS *space.FS
+	renderer *Renderer
+	visit    site.Visit
+	// beforeRead is called before each reading of names by the press.
+	beforeRead func()
+}
+
+func newTestEnv(t testing.TB, public fileContents) *testEnv {
+	w := &testEnv{TB: t, store: spacetest.New(t), beforeRead: func() {}}
+	w.editorFS, w.renderer = space.New(space.Config{Store: w.store, Account: "maker"}), New(w)
+	w.visit = site.Visit{Site: site.Site{ID: 7, Name: "eggs", Title: "Eggs", Audience: circlestate.AudiencePublic}, BasePath: "/~eggs/", Origin: "http://box.test"}
+	w.putFiles(site.PublicDir, public)
+	return w
+}
+
+func (w *testEnv) ReadOnlyView(site.Site) *space.FS {
+	return space.New(space.Config{Store: hookedStore{w.store, w}, ReadOnly: true})
+}
+
+type hookedStore struct {
+	*spacetest.Store
+	w *testEnv
+}
+
+func (s hookedStore) Stat(ctx context.Context, p string) (catalog.Entry, error) {
+	s.w.beforeRead()
+	return s.Store.Stat(ctx, p)
+}
+
+func (s hookedStore) List(ctx context.Context, p, from string, limit int) ([]catalog.Entry, error) {
+	s.w.beforeRead()
+	return s.Store.List(ctx, p, from, limit)
+}
+
+func (w *testEnv) must(_ any, err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
+func (w *testEnv) putFiles(top string, all fileContents) {
+	w.Helper()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		w.must(w.editorFS.EnsureFolder(w.Context(), path.Dir(top+"/"+name)))
+		w.must(w.editorFS.Put(w.Context(), top+"/"+name, strings.NewReader(all[name]), space.PutOptions{}))
+	}
+}
+
+func (w *testEnv) move(from, to string) {
+	w.Helper()
+	w.must(w.editorFS.Move(w.Context(), from, to, space.MoveOptions{Overwrite: true}))
+}
+
+// ServeHTTP is what the gate does for somebody who may see the site.
+func (w *testEnv) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+	v := w.visit
+	v.Path = "/" + strings.TrimPrefix(r.URL.Path, v.BasePath)
+	w.renderer.ServeSite(out, r, v)
+}
+
+type testResponse struct {
+	*httptest.ResponseRecorder
+	w           *testEnv
+	requestLine string
+}
+
+// sendRequest sends a request for an address below the top of the site; headers are pairs of name and value.
+func (w *testEnv) sendRequest(method, address string, headers ...string) testResponse {
+	u, err := url.ParseRequestURI(w.visit.BasePath + address)
+	w.must(nil, err)
+	r := &http.Request{Method: method, URL: u, Header: http.Header{"Accept": {"text/html"}}}
+	for pair := range slices.Chunk(headers, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
+	out := httptest.NewRecorder()
+	w.ServeHTTP(out, r.WithContext(w.Context()))
+	return testResponse{out, w, method + " /" + address}
+}
+
+func (w *testEnv) get(address string, headers ...string) testResponse {
+	return w.sendRequest(http.MethodGet, address, headers...)
+}
+
+func (r testResponse) assertStatus(status int) testResponse {
+	r.w.Helper()
+	if r.Code != status {
+		r.w.Errorf("%s: status %d, want %d", r.requestLine, r.Code, status)
+	}
+	return r
+}
+
+// assertContains wants the parts in this order.
+func (r testResponse) assertContains(parts ...string) testResponse {
+	r.w.Helper()
+	rest := r.Body.String()
+	for _, part := range parts {
+		var ok bool
+		if _, rest, ok = strings.Cut(rest, part); !ok {
+			r.w.Errorf("%s lacks %q in its place:\n%.3000s", r.requestLine, part, r.Body)
+			break
+		}
+	}
+	return r
+}
+
+func (r testResponse) assertNotContains(parts ...string) testResponse {
+	r.w.Helper()
+	for _, part := range parts {
+		if strings.Contains(r.Body.String(), part) {
+			r.w.Errorf("%s has %q:\n%.3000s", r.requestLine, part, r.Body)
+		}
+	}
+	return r
+}
+
+func (r testResponse) assertHeader(header, want string) testResponse {
+	r.w.Helper()
+	if got := strings.Join(r.Header().Values(header), ", "); got != want {
+		r.w.Errorf("%s: %s is %q, want %q", r.requestLine, header, got, want)
+	}
+	return r
+}
+
+func (r testResponse) etag() string { return r.Header().Get("ETag") }
+
+func starterFiles(t testing.TB, id, title string, w *i18n.Translator) fileContents {
+	t.Helper()
+	all := fileContents{}
+	from, err := templates.RenderFiles(id, title, w)
+	if err == nil {
+		err = fs.WalkDir(from, ".", func(name string, d fs.DirEntry, err error) error {
+			if err == nil && !d.IsDir() {
+				var b []byte
+				b, err = fs.ReadFile(from, name)
+				all[name] = string(b)
+			}
+			return err
+		})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}

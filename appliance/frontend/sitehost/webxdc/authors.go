@@ -1,0 +1,83 @@
+package webxdc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/files/space"
+)
+
+// Author is somebody who has written at a site.
+type Author struct {
+	Address Address
+	// Name is what they were called last; a stranger may have none.
+	Name           string
+	UpdateCount    int
+	LastUpdateTime time.Time
+
+	lastKey updateKey
+}
+
+// ListAuthors returns up to limit of those who have written, the latest first, from a maker's view of a site.
+func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Author, more bool, err error) {
+	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
+	indexByAddress := map[Address]int{}
+	for _, p := range slices.Backward(snapshot.order) {
+		if _, known := indexByAddress[p.author]; !known {
+			indexByAddress[p.author] = len(authors)
+			authors = append(authors, Author{Address: p.author, LastUpdateTime: time.UnixMilli(min(p.timestamp, p.storedAt)), lastKey: p.updateKey})
+		}
+		authors[indexByAddress[p.author]].UpdateCount++
+	}
+	more, authors = len(authors) > limit, authors[:min(len(authors), limit)]
+	for i, w := range authors {
+		rec, _ := readRecord(ctx, files, w.lastKey) // they are listed without a name
+		authors[i].Name = sanitizeName(rec.Name)
+	}
+	return authors, more, err
+}
+
+// RemoveUpdatesBy takes away the updates of those whom goes names, and returns how many. They are among the removed for 30 days.
+func RemoveUpdatesBy(ctx context.Context, files *space.FS, matches func(Address) bool) (int, error) {
+	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
+	toRemove := snapshot.order.filter(func(e *indexEntry) bool { return matches(e.author) })
+	if err != nil || len(toRemove) == 0 {
+		return 0, err
+	}
+	var group errgroup.Group
+	group.SetLimit(maxConcurrentIO)
+	for _, p := range toRemove {
+		group.Go(func() error { return removeIfExists(ctx, files, p.path()) })
+	}
+	return len(toRemove), cmp.Or(group.Wait(), touchResetMarker(ctx, files))
+}
+
+// ResetUpdates takes all updates away in one step. Their folder is among the removed for 30 days.
+func ResetUpdates(ctx context.Context, files *space.FS) error {
+	if err := removeIfExists(ctx, files, updatesDir); err != nil {
+		return err
+	}
+	return touchResetMarker(ctx, files)
+}
+
+func removeIfExists(ctx context.Context, files *space.FS, p string) error {
+	if _, err := files.Remove(ctx, p, space.WriteOptions{}); !errors.Is(err, space.ErrNotFound) {
+		return err
+	}
+	return nil
+}
+
+// touchResetMarker has every browser forget what it has worked out.
+func touchResetMarker(ctx context.Context, files *space.FS) error {
+	at := time.Now()
+	if before, err := files.Stat(ctx, resetMarkerFile); err == nil && before.ModTime.UnixMilli() >= at.UnixMilli() {
+		at = before.ModTime.Add(time.Millisecond)
+	}
+	_, err := writeRecord(ctx, files, resetMarkerFile, encodeJSON(map[string]time.Time{"begun": at.UTC()}), at)
+	return err
+}

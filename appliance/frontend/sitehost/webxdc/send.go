@@ -1,0 +1,163 @@
+package webxdc
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+	"unicode"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/budget"
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+)
+
+// sendRequest is the body of POST /_updates.
+type sendRequest struct {
+	// Key is by chance, and the same in every try.
+	Key string `json:"key"`
+	// Author is whom the page took its visitor for. A stranger proves it by their Secret, and says a Name.
+	Author Address `json:"as"`
+	Secret string  `json:"secret"`
+	Name   string  `json:"name"`
+
+	Update json.RawMessage `json:"update"`
+}
+
+// sendResponse is the answer to it.
+type sendResponse struct {
+	ID string `json:"id"`
+	// Copies is in how many houses it is; Replicating says that it is in one of several.
+	Copies      int  `json:"kept"`
+	Replicating bool `json:"onItsWay,omitempty"`
+}
+
+const (
+	maxKeyLength  = 64
+	maxNameLength = 40 // letters
+	// bodyReadTimeout is for the bytes of one letter.
+	bodyReadTimeout = time.Minute
+)
+
+// serveSend keeps one update, and answers when it is on a disk.
+func (s *Server) serveSend(w http.ResponseWriter, r *http.Request, v site.Visit) {
+	in, apiErr := s.readSendRequest(w, r, v)
+	var out sendResponse
+	if apiErr == nil {
+		out, apiErr = s.storeUpdate(r.Context(), v, in)
+	}
+	if apiErr != nil {
+		apiErr.send(w, r)
+		return
+	}
+	writeResponse(w, r, http.StatusOK, "application/json", encodeJSON(out))
+}
+
+// readSendRequest reads a letter, if it may come.
+func (s *Server) readSendRequest(w http.ResponseWriter, r *http.Request, v site.Visit) (in sendRequest, apiErr *errorResponse) {
+	if !isSameOrigin(r, v) {
+		return in, &errorResponse{status: http.StatusForbidden, Message: v.Translator.Translate("shared.elsewhere")}
+	}
+	if apiErr := s.requireApp(r.Context(), v); apiErr != nil {
+		return in, apiErr
+	}
+	if apiErr := s.rateLimits.admit(r, v, s.cfg.Now()); apiErr != nil {
+		return in, apiErr
+	}
+	size := int64(maxUpdateSizeFor(v))
+	if r.ContentLength >= 0 {
+		size = min(size, r.ContentLength)
+	}
+	if err := budget.Reserve(r.Context(), 4*size); err != nil {
+		return in, storageErrorResponse(v, err)
+	}
+	control := http.NewResponseController(w)
+	control.SetReadDeadline(time.Now().Add(bodyReadTimeout)) // not every door has deadlines
+	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, int64(maxUpdateSizeFor(v))+1<<10))
+	if err == nil {
+		control.SetReadDeadline(time.Time{})
+	}
+	_, large := errors.AsType[*http.MaxBytesError](err)
+	switch malformed := json.Unmarshal(b, &in) != nil; {
+	case large || len(in.Update) > maxUpdateSizeFor(v):
+		return in, &errorResponse{status: http.StatusRequestEntityTooLarge, Message: tooLargeMessage(v)}
+	case err != nil:
+		return in, storageErrorResponse(v, err)
+	case malformed || in.Key == "" || len(in.Key) > maxKeyLength || !isValidUpdate(in.Update):
+		return in, &errorResponse{status: http.StatusBadRequest, Message: v.Translator.Translate("shared.odd")}
+	}
+	return in, nil
+}
+
+func tooLargeMessage(v site.Visit) string {
+	return v.Translator.Translate("shared.large", "size", v.Translator.FormatBytes(int64(maxUpdateSizeFor(v))))
+}
+
+// isSameOrigin reports whether a request is not that of another site's page. In the sandbox no page has an
+// origin; there the ticket in the address is what others lack.
+func isSameOrigin(r *http.Request, v site.Visit) bool {
+	switch origin := r.Header.Get("Origin"); {
+	case origin == "":
+		return true // no browser
+	case origin == "null":
+		return v.BasePath != "/" || r.Header.Get("Sec-Fetch-Site") == "same-origin"
+	default:
+		return strings.EqualFold(origin, v.Origin)
+	}
+}
+
+// verifyAuthor returns under which account and name a letter is kept; false when it is not from whom it says.
+func (in sendRequest) verifyAuthor(v site.Visit) (who ident.AccountID, name string, ok bool) {
+	if in.Author.IsAnonymous() {
+		return "", sanitizeName(in.Name), in.Secret != "" && in.Author == anonymousAddress(v.Site, in.Secret)
+	}
+	return v.User, v.DisplayName, v.User != "" && in.Author == userAddress(v.Site, v.User)
+}
+
+func sanitizeName(name string) string {
+	parts := strings.FieldsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.In(r, unicode.Cc, unicode.Bidi_Control) })
+	runes := []rune(strings.Join(parts, " "))
+	return string(runes[:min(len(runes), maxNameLength)])
+}
+
+// storeUpdate writes an update. One that is there is written again, which changes nothing and tells where it is kept.
+func (s *Server) storeUpdate(ctx context.Context, v site.Visit, in sendRequest) (sendResponse, *errorResponse) {
+	who, name, ok := in.verifyAuthor(v)
+	if !ok {
+		return sendResponse{}, &errorResponse{status: http.StatusConflict, Message: v.Translator.Translate("shared.who"), RetryAfterSeconds: 30}
+	}
+	files, k := s.cfg.Sites.VisitorDataView(v.Site, who), updateKey{in.Author, shortHash("update", in.Key, string(in.Update))}
+	snapshot, err := s.indexFor(v.Site.ID).snapshot(ctx, files)
+	if err != nil {
+		return sendResponse{}, storageErrorResponse(v, err)
+	}
+	body, usage := encodeJSON(updateRecord{name, in.Update}), measureUsage(snapshot.order, k, s.cfg.Now())
+	if apiErr := usage.checkQuota(v, k, len(body)); apiErr != nil {
+		return sendResponse{}, apiErr
+	}
+	copies, err := writeRecord(ctx, files, k.path(), body, time.UnixMilli(usage.timestamp))
+	if err != nil {
+		return sendResponse{}, storageErrorResponse(v, err)
+	}
+	return sendResponse{ID: k.id, Copies: copies, Replicating: copies < 2 && s.cfg.HouseCount() > 1}, nil
+}
+
+// writeRecord writes a record, and the folders that it needs. It returns in how many houses it is kept.
+func writeRecord(ctx context.Context, files *space.FS, p string, body []byte, at time.Time) (int, error) {
+	try := func() (space.WriteResult, error) {
+		return files.Put(ctx, p, bytes.NewReader(body), space.PutOptions{LastWriterWins: true, ModTime: at, Size: int64(len(body))})
+	}
+	a, err := try()
+	if errors.Is(err, space.ErrNoParent) {
+		dir, _ := space.Split(p)
+		if _, err = files.EnsureFolder(ctx, dir); err == nil {
+			a, err = try()
+		}
+	}
+	return a.Copies, err
+}

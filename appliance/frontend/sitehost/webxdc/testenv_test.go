@@ -1,0 +1,159 @@
+package webxdc
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+)
+
+const testOrigin = "https://eggs.hens.example"
+
+// testEnv is a box with one site, which is an app.
+type testEnv struct {
+	testing.TB
+	*spacetest.Store
+	server        *Server
+	editorFS      *space.FS
+	listedEntries atomic.Int64 // that were listed
+}
+
+func newTestEnv(t testing.TB) *testEnv {
+	h := &testEnv{TB: t, Store: spacetest.New(t)}
+	h.DurableCopies = 3
+	h.server, h.editorFS = New(Config{Sites: h, Now: h.Now}, h), h.VisitorDataView(site.Site{}, "maker")
+	h.writeFile("/public/index.html", `<script src="webxdc.js"></script>`)
+	return h
+}
+
+func (h *testEnv) ReadOnlyView(s site.Site) *space.FS { return h.VisitorDataView(s, "") }
+
+func (h *testEnv) VisitorDataView(_ site.Site, who ident.AccountID) *space.FS {
+	return space.New(space.Config{Store: listCountingStore{h.Store, &h.listedEntries}, Account: who})
+}
+
+// ServeSite stands for the files of the site.
+func (h *testEnv) ServeSite(w http.ResponseWriter, _ *http.Request, _ site.Visit) {
+	w.WriteHeader(http.StatusTeapot)
+}
+
+type listCountingStore struct {
+	*spacetest.Store
+	listedEntries *atomic.Int64
+}
+
+func (c listCountingStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
+	list, err := c.Store.List(ctx, path, from, limit)
+	c.listedEntries.Add(int64(len(list)))
+	return list, err
+}
+
+func (h *testEnv) mustSucceed(err error) {
+	h.Helper()
+	if err != nil {
+		h.Fatal(err)
+	}
+}
+
+func (h *testEnv) writeFile(p, content string) {
+	h.Helper()
+	dir, _ := space.Split(p)
+	_, err := h.editorFS.EnsureFolder(h.Context(), dir)
+	h.mustSucceed(err)
+	_, err = h.editorFS.Put(h.Context(), p, strings.NewReader(content), space.PutOptions{})
+	h.mustSucceed(err)
+}
+
+// testVisitor is a browser at a house.
+type testVisitor struct {
+	*testEnv
+	visit                  site.Visit
+	remoteAddr, pageOrigin string // its address, and the origin of its page
+	cursor                 string
+}
+
+// newVisitor is a person of the circle; for "" a stranger.
+func (h *testEnv) newVisitor(who ident.AccountID) *testVisitor {
+	return &testVisitor{testEnv: h, visit: site.Visit{Site: site.Site{ID: 7}, BasePath: "/", Origin: testOrigin, User: who, DisplayName: strings.ToUpper(string(who))}, pageOrigin: testOrigin}
+}
+
+func (v *testVisitor) do(method, target, body string) *httptest.ResponseRecorder {
+	r, w := httptest.NewRequestWithContext(v.Context(), method, target, strings.NewReader(body)), httptest.NewRecorder()
+	r.RemoteAddr = cmp.Or(v.remoteAddr, r.RemoteAddr)
+	r.Header.Set("Origin", v.pageOrigin)
+	visit := v.visit
+	visit.Path = r.URL.Path
+	v.server.ServeSite(w, r, visit)
+	return w
+}
+
+func (v *testVisitor) newSendRequest(key, payload string) sendRequest {
+	in := sendRequest{Key: key, Author: userAddress(v.visit.Site, v.visit.User), Update: encodeJSON(map[string]string{"payload": payload})}
+	if v.visit.User == "" {
+		in.Author, in.Secret, in.Name = anonymousAddress(v.visit.Site, "secret"+v.remoteAddr), "secret"+v.remoteAddr, " A\u202e\nguest "
+	}
+	return in
+}
+
+func (v *testVisitor) post(in sendRequest) *httptest.ResponseRecorder {
+	return v.do(http.MethodPost, "/_updates", string(encodeJSON(in)))
+}
+
+// sendUpdates has each payload kept, with itself as its key.
+func (v *testVisitor) sendUpdates(payloads ...string) (last sendResponse) {
+	v.Helper()
+	for _, p := range payloads {
+		last = decodeResponse[sendResponse](v.TB, v.post(v.newSendRequest(fmt.Sprintf("%.20s", p), p)))
+	}
+	return last
+}
+
+func decodeResponse[T any](t testing.TB, w *httptest.ResponseRecorder) (value T) {
+	t.Helper()
+	if err := json.Unmarshal(w.Body.Bytes(), &value); err != nil || w.Code != http.StatusOK {
+		t.Fatalf("got %d %.200s, %v", w.Code, w.Body, err)
+	}
+	return value
+}
+
+// pollPayloads returns the payloads behind the visitor's mark, which moves on.
+func (v *testVisitor) pollPayloads(query string) string {
+	v.Helper()
+	var payloads []string
+	for more := true; more; {
+		p := decodeResponse[updatesPage](v.TB, v.do(http.MethodGet, "/_updates?after="+v.cursor+query, ""))
+		for _, g := range p.Updates {
+			var update struct{ Payload string }
+			v.mustSucceed(json.Unmarshal(g.Update, &update))
+			payloads = append(payloads, update.Payload)
+		}
+		v.cursor, more = p.Cursor, p.More
+	}
+	return strings.Join(payloads, " ")
+}
+
+func (v *testVisitor) wantPayloads(want string) {
+	v.Helper()
+	if got := v.pollPayloads(""); got != want {
+		v.Errorf("hears %.80q, want %.80q", got, want)
+	}
+}
+
+func (h *testEnv) wantErrorResponse(w *httptest.ResponseRecorder, status int, message string) {
+	h.Helper()
+	if b, _ := io.ReadAll(w.Body); w.Code != status || !strings.Contains(string(b), message) {
+		h.Errorf("got %d %.200s, want %d and %q", w.Code, b, status, message)
+	}
+}

@@ -1,0 +1,78 @@
+package web
+
+import (
+	"strings"
+	"testing"
+
+	"redhen/appliance/circle"
+)
+
+// assertNotContains checks that a page has none of some texts.
+func assertNotContains(t *testing.T, body string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if strings.Contains(body, text) {
+			t.Errorf("the page has %q", text)
+		}
+	}
+}
+
+// TestActionCards_AfterBoxIsLost: the second keeper reads who said so first and has the button, and whoever
+// lost a box reads how to get a new one; nobody else is asked.
+func TestActionCards_AfterBoxIsLost(t *testing.T) {
+	w := newTestEnv(t)
+	w.createCircle()
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
+	w.offlineBoxes[testBoxKey(3).BoxID()] = true
+	ada, ben, cleo := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben"), w.newLoggedInBrowser("cleo")
+	body, _ := cleo.get("/")
+	assertContains(t, body, "Hilda at Hill Farm does not answer.", `href="/circle/new"`)
+	body, _ = cleo.get("/circle/new")
+	assertContains(t, body, "Have the old one given up", "Call Ada Brown and Ben Carter.", "Log in as before", "“cleo”")
+
+	ada.post("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
+	body, _ = ada.get("/circle")
+	assertContains(t, body, "Ada Brown said that Hilda at Hill Farm was stolen.", "Call whoever can say so: Ben Carter.")
+	assertNotContains(t, body, "Was Hilda at Hill Farm stolen?")
+	body, _ = ben.get("/circle")
+	assertNotContains(t, body, "Call whoever can say so")
+	body, _ = ben.get("/")
+	assertContains(t, body, "Was Hilda at Hill Farm stolen?", "Ada Brown said so", "It counts as soon as you say so, too.")
+	assertNotContains(t, body, "Call whoever can say so")
+	hilda := string(testBoxKey(3).BoxID())
+	assertContains(t, body, `href="/circle/gone?box=`+hilda+`"`)
+	body, _ = ben.get("/circle/gone?box=" + hilda)
+	assertContains(t, body, "Ada Brown said so", "Your word is enough.", `value="stolen" aria-describedby="h-fate" checked`)
+	ben.post("/circle/gone", "box", hilda, "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
+
+	body, _ = w.newLoggedInBrowser("cleo").get("/")
+	assertContains(t, body, "Hilda at Hill Farm is gone. Your files are not.", "How to get a new box")
+	body, _ = cleo.get("/circle/new")
+	assertNotContains(t, body, "Have the old one given up")
+	body, _ = ben.get("/")
+	assertNotContains(t, body, "stolen?", "/circle/new")
+}
+
+// TestHome_NeverAsksNonKeeperToInviteBox, whatever happens.
+func TestHome_NeverAsksNonKeeperToInviteBox(t *testing.T) {
+	w := newTestEnv(t)
+	w.createCircle()
+	if _, err := w.Circle.AddAccount(t.Context(), w.Roster().Members()[0].Keeper, circle.UserDetails{Login: "robin", FullName: "Robin", Password: testPassword}); err != nil {
+		t.Fatal(err)
+	}
+	keeper, robin := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("robin")
+	body, _ := keeper.get("/")
+	assertContains(t, body, "A friend’s house makes it safe.", `href="/invite/box"`)
+	checkHome := func(line string) {
+		t.Helper()
+		body, _ := robin.get("/")
+		assertContains(t, body, line)
+		assertNotContains(t, body, "/invite/", "nvite a friend", "A friend’s house makes")
+	}
+	checkHome("All yours is here")
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	checkHome("Backed up in 2 houses")
+	w.offlineBoxes[testBoxKey(2).BoxID()] = true
+	checkHome("Only one copy can be reached")
+}

@@ -1,0 +1,101 @@
+package giftui
+
+import (
+	"context"
+	"errors"
+
+	"redhen/appliance/frontend/page"
+	"redhen/images/disk/card"
+	"redhen/images/disk/flash"
+	"redhen/provision/seed"
+)
+
+// CardFlasher writes cards in a reader of this box, from the system that it runs;
+// flash.CardWriter does.
+type CardFlasher interface {
+	ListCards() []flash.Target
+	CheckTarget(path string, anyDisk bool) (flash.Target, error)
+	WriteCard(ctx context.Context, target flash.Target, s seed.Seed) error
+}
+
+var _ CardFlasher = flash.CardWriter{}
+
+// flashState is one card that is written.
+type flashState struct{ GiftID, House, CardDescription string }
+
+// flashProgress is the part of the page that tells of it.
+type flashProgress struct {
+	page.JobState[flashState]
+	ErrorText string // why it ended; empty when it is well
+}
+
+func (p *Pages) currentFlashProgress(q *page.Request) (progress flashProgress, changed <-chan struct{}) {
+	progress.JobState, changed = p.flashJob.Snapshot()
+	if progress.Err != nil {
+		progress.ErrorText = q.Translate("bake." + flashErrorCode(progress.Err))
+	}
+	return progress, changed
+}
+
+// flashErrorCode names what went wrong with a card.
+func flashErrorCode(err error) string {
+	switch {
+	case errors.Is(err, context.Canceled):
+		return "stopped"
+	case errors.Is(err, card.ErrReadBackMismatch):
+		return "differs"
+	case errors.Is(err, card.ErrCardTooSmall):
+		return "small"
+	}
+	return "failed"
+}
+
+// handleStartFlash writes the card. Only what looks like a card is taken, and only once it was
+// said that what is on it may go.
+func (p *Pages) handleStartFlash(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() || p.Flasher == nil {
+		return q.RenderNotYourBox()
+	}
+	g, ok := loadGift(q)
+	if !ok {
+		return nil
+	}
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	rerender := func(key string) error {
+		return q.Render("present", p.buildGiftDownloadPage(q, giftDownloadBody{giftPackage: g, ID: q.R.PathValue("id"), SDCardError: q.Translate(key)}))
+	}
+	if f.Get("gone") == "" {
+		return rerender("bake.say-so")
+	}
+	target, err := p.Flasher.CheckTarget(f.Get("onto"), false)
+	if err != nil {
+		q.Logger.Info("card refused", "onto", f.Get("onto"), "err", err)
+		return rerender("bake.no-card")
+	}
+	started := p.flashJob.Start(q, flashState{q.R.PathValue("id"), g.House, target.Description}, func(ctx context.Context, _ func(func(*flashState))) error {
+		err := p.Flasher.WriteCard(ctx, target, g.Seed)
+		if err != nil {
+			q.Logger.Warn("bake card", "onto", target.Path, "err", err)
+		}
+		return err
+	})
+	if !started {
+		return rerender("bake.busy")
+	}
+	q.Redirect("/invite/gift/" + q.R.PathValue("id"))
+	return nil
+}
+
+func (p *Pages) handleLiveFlash(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
+	}
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		progress, changed := p.currentFlashProgress(q)
+		html, err := q.RenderFragment("present", "bake", progress)
+		return html, changed, err
+	})
+}

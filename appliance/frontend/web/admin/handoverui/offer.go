@@ -1,0 +1,103 @@
+package handoverui
+
+import (
+	"slices"
+
+	"redhen/appliance/circle/handover"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/ident"
+)
+
+// offerBody asks a keeper to whom a box goes.
+type offerBody struct {
+	signingBlocker
+	Box         handover.Box
+	BoxLocation string
+	IsLastBox   bool // they keep no other
+	Candidates  []handover.User
+}
+
+func (p *Pages) renderOfferForm(q *page.Request, f *page.Form) error {
+	s, err := p.Handover.State()
+	if err != nil {
+		return err
+	}
+	me := q.User.Account
+	b, ok := requestedBox(q, s)
+	if !ok || b.Keeper.ID != me {
+		q.RedirectFlash("/keepers", page.Flash{IsError: true, Text: q.Translate("torch.no.not-yours")})
+		return nil
+	}
+	for _, m := range s.Transfers {
+		if m.Kind == handover.KindHandover && m.Boxes[0].ID == b.ID && !f.Failed() {
+			q.Redirect(transferPath(m))
+			return nil
+		}
+	}
+	k, _ := s.FindKeeper(me)
+	body := offerBody{signingBlocker: p.findSigningBlocker(q, s, handover.KindHandover), Box: b, BoxLocation: q.Translator.FormatPlace(b.Name, b.House), IsLastBox: len(k.Boxes) == 1}
+	body.Candidates = slices.DeleteFunc(s.Users, func(p handover.User) bool { return p.ID == me })
+	return q.Render("keepers-hand", page.Page{Title: q.Translate("torch.hand"), ActiveTab: "me", Form: f, Body: body})
+}
+
+func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) error {
+	i := slices.IndexFunc(s.Users, func(p handover.User) bool { return p.Login == f.Get("taker") })
+	if i < 0 {
+		f.AddError("taker", "need.taker")
+	}
+	if !f.Require("password") || i < 0 {
+		return p.renderOfferForm(q, f)
+	}
+	if _, err := p.Handover.OfferBox(q.R.Context(), q.User.Account, ident.BoxID(f.Get("box")), s.Users[i].ID, f.Get("password")); err != nil {
+		return renderFormError(q, f, err, p.renderOfferForm)
+	}
+	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.hand.done", "to", s.Users[i].Name)})
+	return nil
+}
+
+// inheritBody asks somebody whether they are the heir of a keeper.
+type inheritBody struct {
+	signingBlocker
+	Box                  handover.Box
+	BoxLocations         string
+	OtherKeepers         string // the keepers who are asked; empty: there are none
+	TwoSignaturesSuffice bool   // two of them are enough
+}
+
+func (p *Pages) renderInheritForm(q *page.Request, f *page.Form) error {
+	s, err := p.Handover.State()
+	if err != nil {
+		return err
+	}
+	b, ok := requestedBox(q, s)
+	if !ok || b.Keeper.ID == q.User.Account {
+		q.Redirect("/keepers")
+		return nil
+	}
+	body := inheritBody{signingBlocker: p.findSigningBlocker(q, s, handover.KindInheritance), Box: b}
+	var others []handover.User
+	for _, k := range s.Keepers {
+		if k.ID == b.Keeper.ID {
+			body.BoxLocations = handover.FormatBoxes(q.Translator, k.Boxes)
+		} else if k.ID != q.User.Account {
+			others = append(others, k.User)
+		}
+	}
+	body.OtherKeepers, body.TwoSignaturesSuffice = handover.FormatUserNames(q.Translator, others), len(others) > 2
+	return q.Render("keepers-inherit", page.Page{Title: q.Translate("torch.inherit"), ActiveTab: "circle", Form: f, Body: body})
+}
+
+func (p *Pages) handleClaimInheritance(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if !f.Require("password") {
+		return p.renderInheritForm(q, f)
+	}
+	if _, err := p.Handover.ClaimInheritance(q.R.Context(), q.User.Account, ident.BoxID(f.Get("box")), f.Get("password")); err != nil {
+		return renderFormError(q, f, err, p.renderInheritForm)
+	}
+	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.signed")})
+	return nil
+}

@@ -1,0 +1,123 @@
+package handoverui
+
+import (
+	"errors"
+	"slices"
+
+	"redhen/appliance/circle/handover"
+	"redhen/appliance/frontend/page"
+)
+
+// rekeyBody tells a keeper how their word comes back.
+type rekeyBody struct {
+	NextStep           string // the one thing to do
+	ConfirmationText   string // who confirms it afterwards
+	Login              string
+	ShowForm           bool   // it can be done here
+	NeedsCode          bool   // with the code of the box
+	CodeInTerminal     bool   // which a command shows
+	NeedsPasswordReset bool   // the way is a password that is set at the box
+	AlternativeHeading string // heads that way where it is only another one
+	PendingTransferID  string // what waits
+	HasOtherKeepers    bool   // the circle has other keepers
+}
+
+// describeNextRekeyStep is the one thing that a keeper has to do for their word.
+func describeNextRekeyStep(q *page.Request, s handover.State, k handover.Keeper) string {
+	w := k.KeyStatus
+	own := slices.DeleteFunc(slices.Clone(k.Boxes), func(b handover.Box) bool { return b.UnclaimedGift })
+	args := []any{"place", handover.FormatBoxes(q.Translator, own), "helper", w.Helper.Name, "n", len(w.Witnesses), "names", handover.FormatUserNames(q.Translator, w.Witnesses)}
+	switch {
+	case w.Step == handover.StepUpdateBoxes:
+		return q.Translate("torch.next.update") + " " + s.DescribeOutdatedBoxes(q.Translator)
+	case w.Step == handover.StepResetPasswordAgain && w.Helper.ID != "":
+		return q.Translate("torch.next.helped", args...)
+	case w.Step == handover.StepResetPasswordAgain:
+		return q.Translate("torch.next.unknown", args...)
+	case w.Step == handover.StepAwaitConfirmation && w.NoWitnessCanSign:
+		return q.Translate("torch.waits.wordless")
+	case w.Step == handover.StepAwaitConfirmation:
+		return q.Translate("torch.next.waits", args...)
+	case !isKeeperOfThisBox(q, s):
+		return q.Translate("torch.next.go", args...)
+	case w.Step == handover.StepRequestRekey:
+		return q.Translate("torch.next.ask")
+	}
+	return q.Translate("torch.next.code")
+}
+
+func isKeeperOfThisBox(q *page.Request, s handover.State) bool {
+	here, ok := s.FindBox(q.BoxID)
+	return ok && here.Keeper.ID == q.User.Account
+}
+
+func rekeyCard(q *page.Request, s handover.State, k handover.Keeper) ActionCard {
+	c := ActionCard{Key: "word " + string(k.KeyStatus.Step), Head: q.Translate("torch.word.head"), Text: describeNextRekeyStep(q, s, k), Path: "/keepers/word", Button: q.Translate("torch.word")}
+	if k.KeyStatus.Step == handover.StepAwaitConfirmation || k.KeyStatus.Step == handover.StepUpdateBoxes {
+		c.Button = q.Translate("torch.look")
+	}
+	return c
+}
+
+func (p *Pages) renderRekeyPage(q *page.Request, f *page.Form) error {
+	s, err := p.Handover.State()
+	if err != nil {
+		return err
+	}
+	k, isKeeper := s.FindKeeper(q.User.Account)
+	w := k.KeyStatus
+	if !isKeeper || w.Step == handover.StepKeyValid {
+		q.Redirect("/keepers")
+		return nil
+	}
+	body := rekeyBody{NextStep: describeNextRekeyStep(q, s, k), Login: k.Login, NeedsCode: w.Step == handover.StepProvePresence, NeedsPasswordReset: w.Step == handover.StepResetPasswordAgain, HasOtherKeepers: len(s.Keepers) > 1}
+	canRequest := w.Step == handover.StepProvePresence || w.Step == handover.StepRequestRekey
+	body.ShowForm = canRequest && isKeeperOfThisBox(q, s)
+	if canRequest && len(w.Witnesses) > 0 {
+		body.ConfirmationText = q.Translate("torch.word.then", "n", len(w.Witnesses), "names", handover.FormatUserNames(q.Translator, w.Witnesses))
+	}
+	switch {
+	case body.NeedsCode && body.ShowForm && p.CodeInTerminal:
+		body.CodeInTerminal, body.NextStep, body.AlternativeHeading = true, q.Translate("torch.next.terminal"), q.Translate("torch.word.other")
+	case w.Step == handover.StepProvePresence:
+		body.AlternativeHeading = q.Translate("torch.word.blind")
+	case w.Step == handover.StepAwaitConfirmation && w.Helper.ID != "":
+		body.AlternativeHeading = q.Translate("torch.word.nobody")
+	}
+	for _, m := range s.Transfers {
+		if m.Kind == handover.KindRekey && m.To.ID == k.ID {
+			body.PendingTransferID = m.ID
+		}
+	}
+	return q.Render("keepers-word", page.Page{Title: q.Translate("torch.word"), ActiveTab: "me", Form: f, Body: body})
+}
+
+func (p *Pages) handleRequestRekey(q *page.Request, f *page.Form, s handover.State) error {
+	k, _ := s.FindKeeper(q.User.Account)
+	byCode := k.KeyStatus.Step == handover.StepProvePresence && isKeeperOfThisBox(q, s)
+	if byCode {
+		f.Require("code")
+	}
+	if f.Require("password"); f.Failed() {
+		return p.renderRekeyPage(q, f)
+	}
+	if byCode {
+		switch err := p.CodeChecker.Check(q.ClientAddr(), f.Get("code")); {
+		case p.CodeInTerminal && errors.Is(err, page.ErrWrongClaimCode):
+			f.AddError("code", "torch.word.wrong", "command", q.Translate("torch.word.linux.line"))
+			return p.renderRekeyPage(q, f)
+		case err != nil:
+			return renderFormError(q, f, err, p.renderRekeyPage)
+		}
+	}
+	remaining, err := p.Handover.RequestRekey(q.R.Context(), q.User.Account, f.Get("password"), byCode)
+	switch {
+	case err != nil:
+		return renderFormError(q, f, err, p.renderRekeyPage)
+	case remaining > 0:
+		q.RedirectFlash("/keepers/word", page.Flash{Text: q.Translate("torch.signed")})
+	default:
+		q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.no.counts")})
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package handoverui
+
+import (
+	"redhen/appliance/circle/handover"
+	"redhen/appliance/frontend/page"
+)
+
+// transferBody is a change of keeper that waits, with what its reader can do about it.
+type transferBody struct {
+	signingBlocker
+	ID, Heading, ProgressText, SignedBy string
+	Warnings                            []string // what to know before signing
+	SignLabel, CancelLabel              string   // the buttons; empty: not for this reader
+}
+
+func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
+	s, err := p.Handover.State()
+	if err != nil {
+		return err
+	}
+	m, ok := s.FindTransfer(q.R.FormValue("which"))
+	if !ok {
+		q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.no.over")})
+		return nil
+	}
+	me := q.User.Account
+	body := transferBody{ID: m.ID, Heading: m.Heading(q.Translator, me), ProgressText: m.DescribeProgress(q.Translator, me, q.Now()), SignedBy: handover.FormatUserNames(q.Translator, m.Signed)}
+	switch {
+	case m.NeedsSignatureFrom(me):
+		body.signingBlocker = p.findSigningBlocker(q, s, m.Kind)
+		body.Warnings, body.SignLabel = signingPrompt(q, m)
+		body.CancelLabel = q.Translate("torch.say-no")
+	case m.Helper.ID == me:
+		body.Warnings = []string{q.Translate("torch.no.helper", "name", m.To.Name)}
+	case s.IsInvolved(m, me):
+		body.CancelLabel = q.Translate("torch.take-back")
+	}
+	return q.Render("keepers-matter", page.Page{Title: q.Translate("torch.title"), ActiveTab: "circle", Form: f, Body: body, ExtraStylesheet: "keepers.css"})
+}
+
+// signingPrompt is what somebody should know before they sign, and the button by which they do.
+func signingPrompt(q *page.Request, m handover.PendingTransfer) (warnings []string, signLabel string) {
+	args := []any{"from", m.From.Name, "to", m.To.Name, "helper", m.Helper.Name}
+	switch {
+	case m.To.ID == q.User.Account:
+		return []string{q.Translate("torch.ask.take"), q.Translate("torch.ask.take.files")}, q.Translate("torch.yes.take")
+	case m.Kind == handover.KindHandover:
+		return []string{q.Translate("torch.hand.reads")}, q.Translate("torch.hand")
+	case m.Kind == handover.KindInheritance:
+		return []string{q.Translate("torch.ask.inherit", args...), q.Translate("torch.ask.inherit.then", args...)}, q.Translate("torch.yes.inherit")
+	}
+	how := q.Translate("torch.ask.regain.box", args...)
+	if m.Helper.ID != "" {
+		how = q.Translate("torch.ask.regain.helped", args...)
+	}
+	return []string{q.Translate("torch.ask.regain", args...), how}, q.Translate("torch.yes.regain", args...)
+}
+
+func (p *Pages) handleSignTransfer(q *page.Request, f *page.Form, s handover.State) error {
+	m, ok := s.FindTransfer(f.Get("which"))
+	if !ok || !f.Require("password") {
+		return p.renderTransfer(q, f)
+	}
+	remaining, err := p.Handover.Sign(q.R.Context(), q.User.Account, m.ID, f.Get("password"))
+	if err != nil {
+		return renderFormError(q, f, err, p.renderTransfer)
+	}
+	n := page.Flash{Text: q.Translate("torch.signed")}
+	switch args := []any{"to", m.To.Name, "place", handover.FormatBoxes(q.Translator, m.Boxes)}; {
+	case remaining > 0 || m.Kind == handover.KindInheritance:
+	case m.Kind == handover.KindRekey:
+		n.Text = q.Translate("torch.done.regain", args...)
+	case m.To.ID == q.User.Account:
+		n.Text, n.Details = q.Translate("torch.done.take", args...), []string{q.Translate("torch.done.take.next")}
+		if q.IsKeeperOfThisBox() {
+			n.Link, n.LinkText = "/box", q.Translate("box.title")
+		}
+	}
+	q.RedirectFlash("/keepers", n)
+	return nil
+}
+
+func (p *Pages) handleCancelTransfer(q *page.Request, f *page.Form, s handover.State) error {
+	if _, ok := s.FindTransfer(f.Get("which")); !ok {
+		return p.renderTransfer(q, f) // it may have come to pass
+	}
+	if err := p.Handover.Cancel(q.R.Context(), q.User.Account, f.Get("which")); err != nil {
+		return renderFormError(q, f, err, p.renderTransfer)
+	}
+	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.done.end")})
+	return nil
+}

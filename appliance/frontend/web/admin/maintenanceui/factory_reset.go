@@ -1,0 +1,73 @@
+package maintenanceui
+
+import (
+	"net"
+	"net/netip"
+
+	"redhen/appliance/frontend/page"
+)
+
+// renderRetiredPage is the page of a box that has left its circle.
+func (p *Pages) renderRetiredPage(q *page.Request, f *page.Form) error {
+	b := retireBody{Box: q.LocalBoxNames().Box, Form: f, NeedsCode: p.ClaimGuard.NeedsCode(q.ClientAddr())}
+	return q.Render("retire", page.Page{Title: q.Translate("retire.title"), ActiveTab: "me", Body: b})
+}
+
+// handleFactoryReset has the box be as after its first start. At one that has left, whoever could
+// claim a fresh box may say so; at one that is alone in its circle, its keeper.
+func (p *Pages) handleFactoryReset(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if !p.Retirer.HasRetired() {
+		return p.resetOnlyBox(q, f)
+	}
+	if err := p.ClaimGuard.Check(q.ClientAddr(), f.Get("code")); err != nil {
+		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderRetiredPage(q, f) }, "code")
+	}
+	return p.FactoryReset(q)
+}
+
+// resetOnlyBox is handleFactoryReset at a box with files that nobody else has.
+func (p *Pages) resetOnlyBox(q *page.Request, f *page.Form) error {
+	if q.User.Account == "" {
+		q.RedirectToLogin()
+		return nil
+	}
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
+	}
+	rerender := func(f *page.Form) error { return p.renderMaintenancePage(q, f, "anew") }
+	if !f.Require("box-name", "password") {
+		return rerender(f)
+	}
+	if f.Get("box-name") != q.LocalBoxNames().Box {
+		f.AddError("box-name", "retire.name", "box", q.LocalBoxNames().Box)
+		return rerender(f)
+	}
+	if err := q.User.ConfirmPassword(q.R.Context(), p.Authenticator.Login, f.Get("password")); err != nil {
+		return q.RenderFormError(f, err, rerender, "password")
+	}
+	return p.FactoryReset(q)
+}
+
+// FactoryReset has the box begin anew, for somebody who has shown that they may.
+func (p *Pages) FactoryReset(q *page.Request) error {
+	if err := p.Resetter.FactoryReset(); err != nil {
+		return err
+	}
+	return q.Render("message", page.Page{Title: q.Translate("anew.done"), Body: page.Message{
+		Title: q.Translate("anew.done"), Text: q.Translate("anew.done.text"), Link: urlAfterReset(q.R.Host), LinkText: q.Translate("anew.done.link")}})
+}
+
+// urlAfterReset is where the pages are once the box has no name of its own any more.
+func urlAfterReset(hostport string) string {
+	if _, err := netip.ParseAddr(page.NormalizeHost(hostport)); err == nil || page.NormalizeHost(hostport) == "localhost" {
+		return "/"
+	}
+	if _, port, err := net.SplitHostPort(hostport); err == nil {
+		return "http://" + net.JoinHostPort(page.SharedHostName, port) + "/"
+	}
+	return "http://" + page.SharedHostName + "/"
+}

@@ -1,0 +1,186 @@
+// Package mergeui is the pages by which two circles become one: what would happen, the words of all keepers,
+// and how far it is.
+package mergeui
+
+import (
+	"context"
+	"embed"
+	"errors"
+
+	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Templates are the pages.
+//
+//go:embed templates
+var Templates embed.FS
+
+// MergeCoordinator makes one circle of two; *marriage.Registry does, and says what its methods do.
+type MergeCoordinator interface {
+	JoiningCircleActions
+	TargetCircleActions
+	MergeStatusReporter
+}
+
+// JoiningCircleActions is what the keepers of the circle that comes decide.
+type JoiningCircleActions interface {
+	Preview(ctx context.Context, ticketText string) (circlestate.MergePreview, error)
+	Propose(ctx context.Context, ticketText, keeper, password string) error
+	Agree(ctx context.Context, into ident.CircleID, keeper, password string) error
+	Cancel(ctx context.Context, keeper ident.AccountID) error
+}
+
+// TargetCircleActions is what a keeper of the other one does.
+type TargetCircleActions interface {
+	Applicants() []circlemerge.Applicant
+	DecideApplicant(box ident.BoxID, approve bool) error
+}
+
+// MergeStatusReporter says how it stands.
+type MergeStatusReporter interface {
+	Status() circlemerge.Status
+	DescribePreview(w *i18n.Translator, o circlestate.MergePreview, reader ident.AccountID) (circlemerge.PreviewText, error)
+	DescribeStatus(w *i18n.Translator, s circlemerge.Status, reader ident.AccountID) (head string, lines []string)
+	RecentLoginChange(who ident.AccountID) (circlestate.RenamedLogin, bool)
+	NoticeFor(who ident.AccountID) circlemerge.UserNotice
+}
+
+var _ MergeCoordinator = (*circlemerge.Coordinator)(nil)
+
+// Pages are the pages.
+type Pages struct{ Coordinator MergeCoordinator }
+
+// The pages of the circle that comes.
+const (
+	mergeFormPath     = "/circle/join"
+	mergeProgressPath = "/circle/joining"
+)
+
+// Routes lists what people who are logged in may open, and send.
+func (p *Pages) Routes() map[string]page.Handler {
+	return map[string]page.Handler{
+		"GET " + mergeFormPath:               requireKeeper(p.handleMergeForm),
+		"POST " + mergeFormPath:              requireKeeper(p.handlePreview),
+		"POST " + mergeFormPath + "/ask":     requireKeeper(p.handleProposeMerge),
+		"GET " + mergeProgressPath:           p.handleProgressPage,
+		"GET /live" + mergeProgressPath:      p.handleLiveProgress,
+		"POST " + mergeProgressPath + "/yes": requireKeeper(p.handleConsent),
+		"POST " + mergeProgressPath + "/no":  requireKeeper(p.handleCancelMerge),
+		"POST /invite/circle/answer":         requireKeeper(p.handleDecideApplicant),
+	}
+}
+
+func requireKeeper(fn page.Handler) page.Handler {
+	return func(q *page.Request) error {
+		if !q.IsKeeper() {
+			return q.RenderKeepersOnly()
+		}
+		return fn(q)
+	}
+}
+
+// renderFormError is Request.Blamed, which does not know a hitch.
+func renderFormError(q *page.Request, f *page.Form, err error, show func(*page.Form) error, fields ...string) error {
+	if h, ok := errors.AsType[*circlemerge.RefusedError](err); ok {
+		f.Error = h.Translate(q.Translator)
+		return show(f)
+	}
+	return q.RenderFormError(f, err, show, fields...)
+}
+
+func (p *Pages) handleMergeForm(q *page.Request) error {
+	if p.Coordinator.Status().PendingMerge.IsActive() {
+		q.Redirect(mergeProgressPath)
+		return nil
+	}
+	return renderMergeForm(q, q.NewForm())
+}
+
+func renderMergeForm(q *page.Request, f *page.Form) error {
+	return q.Render("marry", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: q.LocalBoxNames()})
+}
+
+// handlePreview shows what would happen.
+func (p *Pages) handlePreview(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if !f.Require("ticket") {
+		return renderMergeForm(q, f)
+	}
+	return p.renderPreview(q, f)
+}
+
+func (p *Pages) renderPreview(q *page.Request, f *page.Form) error {
+	preview, err := p.Coordinator.Preview(q.R.Context(), f.Get("ticket"))
+	if err != nil {
+		ticketForm := q.NewFormWithValues(map[string]string{"ticket": f.Get("ticket")})
+		return renderFormError(q, ticketForm, err, func(f *page.Form) error { return renderMergeForm(q, f) }, "ticket")
+	}
+	previewText, err := p.Coordinator.DescribePreview(q.Translator, preview, q.User.Account)
+	if err != nil {
+		return err
+	}
+	return q.Render("marry-brief", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: mergeProgressBody{Preview: &previewText, TargetCircleName: preview.Name}})
+}
+
+func (p *Pages) handleProposeMerge(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if !f.Require("password") {
+		return p.renderPreview(q, f)
+	}
+	err = p.Coordinator.Propose(q.R.Context(), f.Get("ticket"), q.User.LoginName, f.Get("password"))
+	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.Reason == circlemerge.ReasonAlreadyPending { // the form was sent twice
+		q.Redirect(mergeProgressPath)
+		return nil
+	}
+	return renderFormError(q, f, err, func(f *page.Form) error { return p.renderPreview(q, f) }, "password")
+}
+
+// Applicant is a circle that asks to come, as the template "suitor" shows it.
+type Applicant struct {
+	pair.AuthenticatedBox
+	Heading string
+	Lines   []string
+}
+
+// Applicants returns those that wait; none without a Registry.
+func Applicants(q *page.Request, r MergeCoordinator) (list []Applicant) {
+	if r == nil {
+		return nil
+	}
+	for _, s := range r.Applicants() {
+		head, lines := s.Describe(q.Translator)
+		list = append(list, Applicant{s.AuthenticatedBox, head, lines})
+	}
+	return list
+}
+
+// handleDecideApplicant is the yes or no of a keeper of the circle that stays.
+func (p *Pages) handleDecideApplicant(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	box, approve := ident.BoxID(f.Get("which")), f.Get("say") == "yes"
+	switch err := p.Coordinator.DecideApplicant(box, approve); {
+	case errors.Is(err, pair.ErrNotPending):
+		q.RedirectFlash("/invite/box", q.JoinResolvedFlash(box))
+	case err != nil:
+		q.RedirectFlash("/invite/box", page.Flash{Text: q.ErrorMessage(err), IsError: true})
+	case approve:
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("marry.answer.yes"), Details: []string{q.Translate("marry.answer.yes.text")}})
+	default:
+		q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("marry.answer.no")})
+	}
+	return nil
+}

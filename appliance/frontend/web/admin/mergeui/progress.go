@@ -1,0 +1,151 @@
+package mergeui
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+	"redhen/provision/roster"
+)
+
+// mergeProgressBody is how far the circle is on its way into another, for one of its people.
+type mergeProgressBody struct {
+	Heading           string
+	StatusLines       []string
+	VerificationWords []pair.VerificationWord // to compare; nil when that is over, or another box talks
+	LiveURL           string                  // keeps those up to date
+	Preview           *circlemerge.PreviewText
+	TargetCircleName  string
+	TargetCircleID    ident.CircleID
+
+	NeedsConsent, CanCancel, Merged, Cancelled bool
+}
+
+func needsConsentFrom(s circlemerge.Status, user ident.AccountID) bool {
+	return slices.ContainsFunc(s.AwaitingConsent, func(b roster.Box) bool { return b.Keeper == user })
+}
+
+func (p *Pages) buildProgressBody(q *page.Request) (mergeProgressBody, circlemerge.Status) {
+	s := p.Coordinator.Status()
+	b := mergeProgressBody{
+		TargetCircleName: s.PendingMerge.Preview.Name, TargetCircleID: s.PendingMerge.Preview.Circle, NeedsConsent: needsConsentFrom(s, q.User.Account),
+		Merged: s.Stage == circlemerge.StageMerged, Cancelled: s.Stage == circlemerge.StageCancelled,
+		CanCancel: q.IsKeeper() && s.PendingRejoin == nil && (s.Stage == circlemerge.StageAwaitingApproval || s.Stage == circlemerge.StageAwaitingConsent || s.Stalled),
+	}
+	b.Heading, b.StatusLines = p.Coordinator.DescribeStatus(q.Translator, s, q.User.Account)
+	if s.Stage == circlemerge.StageAwaitingApproval && q.IsKeeper() {
+		b.VerificationWords = s.VerificationWords
+	}
+	b.LiveURL = "/live" + mergeProgressPath + "?as=" + url.QueryEscape(b.layoutKey())
+	return b, s
+}
+
+// layoutKey tells pages apart that differ in more than what is kept up to date.
+func (b mergeProgressBody) layoutKey() string {
+	return fmt.Sprint(b.NeedsConsent, b.CanCancel, b.Merged, b.Cancelled, b.Heading == "")
+}
+
+func (p *Pages) handleProgressPage(q *page.Request) error {
+	return p.renderProgressPage(q, q.NewForm())
+}
+
+func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
+	b, s := p.buildProgressBody(q)
+	if b.Heading == "" {
+		if l, ok := p.Coordinator.RecentLoginChange(q.User.Account); ok { // at a box that was here before
+			q.RedirectFlash("/me", page.Flash{Text: q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName)})
+			return nil
+		}
+		q.Redirect("/circle")
+		return nil
+	}
+	if s.PendingMerge.IsActive() && s.Stage != circlemerge.StageTransferring && (b.NeedsConsent || !q.IsKeeper()) {
+		previewText, err := p.Coordinator.DescribePreview(q.Translator, s.PendingMerge.Preview, q.User.Account)
+		if err != nil {
+			return err
+		}
+		b.Preview, previewText.OtherApprovers = &previewText, "" // the lines say it
+	}
+	return q.Render("marry-joining", page.Page{Title: q.Translate("marry.title"), ActiveTab: "circle", Form: f, Body: b, AutoUpdates: !b.NeedsConsent && !b.Merged && !b.Cancelled})
+}
+
+func (p *Pages) handleLiveProgress(q *page.Request) error {
+	if b, _ := p.buildProgressBody(q); b.layoutKey() != q.R.FormValue("as") && q.RedirectScriptPoll(mergeProgressPath) {
+		return nil
+	}
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		b, _ := p.buildProgressBody(q)
+		html, err := q.RenderFragment("marry-joining", "live", b)
+		return html, nil, err
+	})
+}
+
+func (p *Pages) handleConsent(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	rerender := func(f *page.Form) error { return p.renderProgressPage(q, f) }
+	if !f.Require("password") {
+		return rerender(f)
+	}
+	if err := p.Coordinator.Agree(q.R.Context(), ident.CircleID(f.Get("into")), q.User.LoginName, f.Get("password")); err != nil {
+		return renderFormError(q, f, err, rerender, "password")
+	}
+	q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.Translate("marry.agreed")})
+	return nil
+}
+
+func (p *Pages) handleCancelMerge(q *page.Request) error {
+	err := p.Coordinator.Cancel(q.R.Context(), q.User.Account)
+	switch h, refused := errors.AsType[*circlemerge.RefusedError](err); {
+	case refused:
+		q.RedirectFlash(mergeProgressPath, page.Flash{Text: h.Translate(q.Translator), IsError: true})
+	case err != nil:
+		q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.ErrorMessage(err), IsError: true})
+	default:
+		q.Redirect(mergeProgressPath)
+	}
+	return nil
+}
+
+// ActionCard is a note for somebody's first page, with one button.
+type ActionCard struct{ Key, Head, Text, Path, Button string }
+
+// ActionCards returns what whoever looks has to decide, or to know.
+func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
+	viewLabel := q.Translate("home.waiting.link")
+	if q.IsKeeper() {
+		for _, s := range Applicants(q, p.Coordinator) {
+			list = append(list, ActionCard{"suitor " + string(s.Box), s.Heading, s.Lines[0], "/invite/box", viewLabel})
+		}
+	}
+	if s := p.Coordinator.Status(); s.PendingMerge.IsActive() || s.PendingRejoin != nil {
+		head, lines := p.Coordinator.DescribeStatus(q.Translator, s, q.User.Account)
+		card := ActionCard{fmt.Sprint("engaged ", s.PendingMerge.StartedAt, s.PendingRejoin != nil), head, lines[0], mergeProgressPath, viewLabel}
+		if needsConsentFrom(s, q.User.Account) && s.PendingRejoin == nil {
+			card.Text, card.Button = q.Translate("marry.call"), q.Translate("deed.answer")
+		}
+		list = append(list, card)
+	}
+	if l, ok := p.Coordinator.RecentLoginChange(q.User.Account); ok {
+		list = append(list, ActionCard{"login " + l.NewName, q.Translate("marry.yours", "now", l.NewName), q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName), "/me", q.Translate("marry.yours.link")})
+	}
+	return append(list, postMergeCards(q, p.Coordinator.NoticeFor(q.User.Account))...)
+}
+
+func postMergeCards(q *page.Request, n circlemerge.UserNotice) (list []ActionCard) {
+	for _, o := range n.LoginConflicts {
+		names := []any{"was", o.OldName, "now", o.NewName, "theirs", o.Circle}
+		list = append(list, ActionCard{"namesake " + o.NewName, q.Translate("marry.namesake", names...), q.Translate("marry.namesake.text", names...), "/me#password", q.Translate("me.password")})
+	}
+	if n.FilesReunited {
+		list = append(list, ActionCard{"one again", q.Translate("marry.again"), q.Translate("marry.again.text"), "/removed/" + url.PathEscape(q.User.LoginName), q.Translate("removed.title")})
+	}
+	return list
+}

@@ -1,0 +1,131 @@
+// Package quotaui is the page on which a keeper says how much room each person has at their box.
+package quotaui
+
+import (
+	"context"
+	"embed"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Templates are the pages.
+//
+//go:embed templates
+var Templates embed.FS
+
+// QuotaStore knows the people, and notes what the keeper of this box decides; *circle.Circle does it.
+type QuotaStore interface {
+	Accounts() ([]circlestate.Account, error)
+	BoxSettings() (circlestate.BoxSettings, error)
+	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
+}
+
+// StatusReporter say how the circle is; *status.Monitor does.
+type StatusReporter interface {
+	Report(ctx context.Context) (status.Report, error)
+}
+
+// Pages are the pages.
+type Pages struct {
+	Circle QuotaStore
+	Status StatusReporter
+}
+
+const quotaPagePath = "/box/room"
+
+// Routes lists what people who are logged in may open, and send.
+func (p *Pages) Routes() map[string]page.Handler {
+	return map[string]page.Handler{
+		"GET " + quotaPagePath:  func(q *page.Request) error { return p.renderQuotaPage(q, q.NewForm()) },
+		"POST " + quotaPagePath: page.WithCommitTimeout(p.handleSaveQuotas),
+	}
+}
+
+type quotaBody struct {
+	page.BoxNames
+	UnavailableReason string // why nothing can be set yet
+	Users             []userQuotaRow
+}
+
+type userQuotaRow struct {
+	FieldName, Name string
+	UsedSpace       string
+	QuotaGB         string // in gigabytes, empty for no bound
+}
+
+func quotaFieldName(user ident.AccountID) string { return "room-" + string(user) }
+
+func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
+	}
+	settings, err := p.Circle.BoxSettings()
+	if err != nil {
+		return err
+	}
+	accounts, err := p.Circle.Accounts()
+	if err != nil {
+		return err
+	}
+	r, err := p.Status.Report(q.R.Context())
+	if err != nil {
+		return err
+	}
+	b, names := quotaBody{BoxNames: q.LocalBoxNames(), UnavailableReason: r.Quotas.DescribePendingUpdates(q.Translator)}, page.DisplayNames(accounts)
+	for _, a := range accounts {
+		if a.ID == q.User.Account {
+			continue
+		}
+		row := userQuotaRow{FieldName: quotaFieldName(a.ID), Name: names[a.ID], UsedSpace: q.Translator.FormatBytes(r.Quotas.Users[a.ID].Used)}
+		if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
+			row.QuotaGB = circle.FormatGigabytes(limit)
+		}
+		b.Users = append(b.Users, row)
+	}
+	collation.Sort(b.Users, func(p userQuotaRow) string { return p.Name })
+	return q.Render("room", page.Page{Title: q.Translate("room.title"), ActiveTab: "me", Form: f, Body: b})
+}
+
+func (p *Pages) handleSaveQuotas(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
+	}
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	accounts, err := p.Circle.Accounts()
+	if err != nil {
+		return err
+	}
+	quotas := parseQuotas(f, accounts, q.User.Account)
+	if r, err := p.Status.Report(q.R.Context()); err != nil || f.Failed() || r.Quotas.DescribePendingUpdates(q.Translator) != "" {
+		return p.renderQuotaPage(q, f)
+	}
+	if err := p.Circle.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) { s.AccountQuotas = quotas }); err != nil {
+		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderQuotaPage(q, f) })
+	}
+	q.RedirectFlash(quotaPagePath, page.Flash{Text: q.Translate("box.done")})
+	return nil
+}
+
+// parseQuotas returns the figures of a form, and notes there those that are none.
+func parseQuotas(f *page.Form, accounts []circlestate.Account, keeper ident.AccountID) map[ident.AccountID]int64 {
+	quotas := map[ident.AccountID]int64{}
+	for _, a := range accounts {
+		typed := f.Get(quotaFieldName(a.ID))
+		if typed == "" || a.ID == keeper {
+			continue
+		}
+		limit, ok := circle.ParseGigabytes(typed)
+		if quotas[a.ID] = limit; !ok {
+			f.AddError(quotaFieldName(a.ID), "need.given")
+		}
+	}
+	return quotas
+}

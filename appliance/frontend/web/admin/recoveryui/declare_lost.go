@@ -1,0 +1,153 @@
+package recoveryui
+
+import (
+	"slices"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/text/translit"
+)
+
+// declareLostBody asks whether a box is gone for good.
+type declareLostBody struct {
+	status.RemovalPreview
+	LostBoxID             string   // the box, as it is asked for: a new one may have the name of one that left
+	SignaturesNeeded      int      // keepers of other boxes who must say so
+	ReplacementCandidates []string // boxes that may take its place
+	TheftConsequences     string   // what is so if it was stolen
+	IsFormerMember        bool     // it has left: all that can be said is that it was stolen
+	// CanSplitOff: it can still go its own way, which blames nobody.
+	CanSplitOff bool
+	// PetitionText is what other keepers said already; empty: nobody did.
+	PetitionText string
+	// SignersText is who signs. Can: whoever looks does; Lacks: they would, with their word.
+	SignersText         string
+	CanSign, NeedsRekey bool
+}
+
+// buildDeclareLostBody finds the box that the address names; false when it never was a member, or is this one.
+func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r status.Report, ok bool, err error) {
+	box := q.R.FormValue("box")
+	found, err := p.Losses.PreviewLoss(box, false)
+	if err != nil {
+		found, err = p.Losses.PreviewLoss(box, true)
+	}
+	if err != nil || found.Box.ID == q.BoxID {
+		return body, r, false, nil // there is no such box: the list of boxes says it better
+	}
+	if r, err = p.Status.Report(q.R.Context()); err != nil {
+		return body, r, false, err
+	}
+	body.SignaturesNeeded, body.LostBoxID = found.SignaturesNeeded, string(found.Box.ID)
+	body.CanSplitOff = found.Box.Status == roster.StatusActive || found.Box.Status == roster.StatusLost
+	if body.RemovalPreview, ok = r.PreviewRemoval(q.Translator, found.Box.ID); !ok {
+		body.RemovalPreview, body.IsFormerMember = status.FormerBoxPreview(q.Translator, found.Box.Name, found.House), true
+	}
+	body.TheftConsequences = body.RemovalPreview.ForTheft(q.Translator).DataLoss
+	if pet, ok := findPetition(r, found.Box.ID); ok {
+		key := "deed.gone.said"
+		if pet.Stolen {
+			key = "deed.stolen.said"
+		}
+		body.PetitionText, body.SignaturesNeeded = q.Translate(key, "by", q.Translator.JoinList(pet.SignedBy), "since", q.FormatTime(pet.Since)), pet.SignaturesNeeded
+	}
+	me := q.User.Account
+	body.SignersText, body.CanSign, body.NeedsRekey = found.Signers.Describe(q.Translator, me, body.SignaturesNeeded), found.Signers.CanSign(me), found.Signers.HasLostKey(me)
+	for _, b := range q.Circle.Roster().Members() {
+		if b.ID != found.Box.ID {
+			body.ReplacementCandidates = append(body.ReplacementCandidates, b.Name)
+		}
+	}
+	return body, r, true, nil
+}
+
+// findPetition is what keepers said of a box while others still must.
+func findPetition(r status.Report, box ident.BoxID) (status.Petition, bool) {
+	i := slices.IndexFunc(r.Petitions, func(p status.Petition) bool { return p.ID == box })
+	if i < 0 {
+		return status.Petition{}, false
+	}
+	return r.Petitions[i], true
+}
+
+// handleDeclareLostPage begins with what others said already: only the same words come together.
+func (p *Pages) handleDeclareLostPage(q *page.Request) error {
+	f := q.NewForm()
+	body, r, ok, err := p.buildDeclareLostBody(q)
+	if err != nil || !ok {
+		return p.renderDeclareLost(q, f) // it says so
+	}
+	if pet, pending := findPetition(r, ident.BoxID(body.LostBoxID)); pending {
+		f.Values["replacement"] = pet.Replacement
+		if pet.Stolen {
+			f.Values["fate"] = "stolen"
+		}
+	}
+	return p.renderDeclareLost(q, f)
+}
+
+func (p *Pages) renderDeclareLost(q *page.Request, f *page.Form) error {
+	if !q.IsKeeper() {
+		return q.RenderKeepersOnly()
+	}
+	body, r, ok, err := p.buildDeclareLostBody(q)
+	switch {
+	case err != nil:
+		return err
+	case !ok:
+		q.Redirect("/circle")
+		return nil
+	case isPartitioned(r) && !body.Reachable && !body.IsFormerMember && q.R.Method == "GET":
+		q.Redirect("/circle/takeover") // too few are left to take the word of a keeper
+		return nil
+	}
+	return q.Render("gone", page.Page{Title: q.Translate("gone.title"), ActiveTab: "circle", Form: f, Body: body})
+}
+
+// handleDeclareLost takes a keeper's word that a box is lost for good.
+func (p *Pages) handleDeclareLost(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	body, _, ok, err := p.buildDeclareLostBody(q)
+	if err != nil {
+		return err
+	}
+	rerender := func(f *page.Form) error { return p.renderDeclareLost(q, f) }
+	if !q.IsKeeper() || !ok || !f.Require("confirm", "password") {
+		return rerender(f)
+	}
+	if !translit.NamesMatch(f.Get("confirm"), body.House) {
+		return q.RenderFormError(f, circle.ErrWrongConfirmation, rerender, "confirm")
+	}
+	stolen := body.IsFormerMember || f.Get("fate") == "stolen" // else it burnt or broke
+	remaining, err := p.signRemoval(q, f, body.LostBoxID, stolen)
+	if err != nil {
+		return q.RenderFormError(f, err, rerender, "password")
+	}
+	n := page.Flash{Text: q.Translate("gone.done", "box", body.Box)}
+	switch {
+	case remaining > 0:
+		n.Text = q.Translate("gone.more", "n", remaining)
+	case stolen:
+		n.Text = q.Translate("gone.done.stolen", "box", body.Box)
+	}
+	q.RedirectFlash("/circle", n)
+	return nil
+}
+
+// signRemoval has the circle hear what became of the box.
+func (p *Pages) signRemoval(q *page.Request, f *page.Form, box string, stolen bool) (remaining int, err error) {
+	ctx, by, password, replacement := q.R.Context(), q.User.LoginName, f.Get("password"), f.Get("replacement")
+	switch {
+	case stolen:
+		return p.Losses.DeclareStolen(ctx, box, replacement, by, password)
+	case replacement != "":
+		return p.Losses.ReplaceBox(ctx, box, replacement, by, password)
+	}
+	return p.Losses.DeclareLost(ctx, box, by, password)
+}

@@ -1,0 +1,43 @@
+package recoveryui
+
+import (
+	"slices"
+
+	"redhen/appliance/frontend/page"
+	"redhen/provision/roster"
+)
+
+// replacementBody tells whoever lost their box how to get a new one.
+type replacementBody struct {
+	LostBoxLocation    string   // the box that was lost; empty: there is none
+	StillMember        bool     // the circle still counts on it
+	HelpingKeepers     []string // who can help
+	HelpingKeepersText string   // the same in words
+}
+
+// handleReplacementPage says how a new box takes the place of one that is lost.
+func (p *Pages) handleReplacementPage(q *page.Request) error {
+	r, body := q.Circle.Roster(), replacementBody{}
+	for _, b := range r.Boxes() {
+		if b.Keeper != q.User.Account || b.ID == q.BoxID || b.Status != roster.StatusActive && b.Status != roster.StatusLost && b.Status != roster.StatusStolen {
+			continue
+		}
+		if active := b.Status == roster.StatusActive; body.LostBoxLocation == "" || active {
+			h, _ := r.House(b.House)
+			body.LostBoxLocation, body.StillMember = q.Translator.FormatPlace(b.Name, h.Name), active
+		}
+	}
+	report, err := p.Status.Report(q.R.Context())
+	if err != nil {
+		return err
+	}
+	for _, h := range report.Houses {
+		for _, b := range h.Boxes {
+			if box, _ := r.Box(b.ID); box.Keeper != q.User.Account && !slices.Contains(body.HelpingKeepers, b.Keeper) {
+				body.HelpingKeepers = append(body.HelpingKeepers, b.Keeper)
+			}
+		}
+	}
+	body.HelpingKeepersText = q.Translator.JoinList(body.HelpingKeepers)
+	return q.Render("new", page.Page{Title: q.Translate("new.title"), ActiveTab: "circle", Body: body})
+}

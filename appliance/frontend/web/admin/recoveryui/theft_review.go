@@ -1,0 +1,148 @@
+package recoveryui
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// TheftReviewPath is the page on which keepers review what a stolen box made or knew.
+const TheftReviewPath = "/circle/review"
+
+// reviewItem is one decision on that page. The links of one person are one item.
+type reviewItem struct {
+	FieldName, Text, TimeText string
+	RevokeLabel               string // what revoking it means; empty if that is done elsewhere
+	DeclareLostPath           string // for a box
+	credentials               []circlestate.CredentialRef
+}
+
+// reviewItems lists what waits for a keeper's decision, the newest first.
+func (p *Pages) reviewItems(q *page.Request) (items []reviewItem) {
+	for _, e := range p.Losses.ExposedCredentials() {
+		if e.Revoked {
+			continue
+		}
+		kind, name := strconv.Itoa(int(e.Ref.Kind)), page.FullName(e.Owner)
+		it := reviewItem{FieldName: fmt.Sprintf("r%s-%s-%x", kind, e.Ref.Account, e.Ref.ID), TimeText: q.FormatTime(time.UnixMilli(e.Time))}
+		if e.Ref.Kind == circlestate.CredLink {
+			it.FieldName, it.TimeText = "r"+kind+"-"+string(e.Ref.Account), q.Translate("review.links.hint", "name", name, "when", it.TimeText)
+		}
+		i := slices.IndexFunc(items, func(o reviewItem) bool { return o.FieldName == it.FieldName })
+		if i < 0 {
+			i, items = len(items), append(items, it)
+		}
+		items[i].credentials = append(items[i].credentials, e.Ref)
+		items[i].Text = q.Translate("review.item."+kind, "name", name, "login", e.Owner.Name, "title", e.Title, "box", e.StolenBox.Name, "n", len(items[i].credentials))
+		_, isKeeper := q.Circle.Roster().KeeperKey(e.Owner.ID)
+		switch {
+		case e.Ref.Kind == circlestate.CredBox:
+			items[i].DeclareLostPath = "/circle/gone?box=" + url.QueryEscape(string(e.Ref.ID))
+		case e.Ref.Kind != circlestate.CredAccount || !isKeeper: // a keeper's box has to go first
+			items[i].RevokeLabel = q.Translate("review.revoke."+kind, "n", len(items[i].credentials))
+		}
+	}
+	return items
+}
+
+func (p *Pages) renderTheftReview(q *page.Request, f *page.Form) error {
+	if !q.IsKeeper() {
+		return q.RenderKeepersOnly()
+	}
+	return q.Render("review", page.Page{Title: q.Translate("review.title"), ActiveTab: "circle", Form: f, Body: p.reviewItems(q)})
+}
+
+// handleTheftReview commits the choices of the form. An item without a choice stays on the list.
+func (p *Pages) handleTheftReview(q *page.Request) error {
+	if !q.IsKeeper() {
+		return q.RenderKeepersOnly()
+	}
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	rerender := func(f *page.Form) error { return p.renderTheftReview(q, f) }
+	if !f.Require("password") {
+		return rerender(f)
+	}
+	var decisions []circlestate.ReviewCredential
+	for _, it := range p.reviewItems(q) {
+		for _, ref := range it.credentials {
+			if choice := f.Get(it.FieldName); choice == "keep" || choice == "revoke" && it.RevokeLabel != "" {
+				decisions = append(decisions, circlestate.ReviewCredential{Ref: ref, Revoke: choice == "revoke"})
+			}
+		}
+	}
+	if err := p.Losses.ReviewExposedCredentials(q.R.Context(), q.User.LoginName, f.Get("password"), decisions); err != nil {
+		return q.RenderFormError(f, err, rerender, "password")
+	}
+	q.RedirectFlash(TheftReviewPath, page.Flash{Text: q.Translate("review.done")})
+	return nil
+}
+
+// ActionCard is a message on somebody's Home, with a button.
+type ActionCard struct{ Key, Head, Text, Path, Button string }
+
+// TheftCards tells a keeper that there is something to review, and everybody what a recent theft
+// means for their own account.
+func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
+	r := q.Circle.Roster()
+	var last roster.Box
+	for _, b := range r.Boxes() {
+		if b.Status == roster.StatusStolen && b.Rev > last.Rev {
+			last = b
+		}
+	}
+	if last.ID == "" {
+		return nil
+	}
+	if n := len(p.reviewItems(q)); n > 0 && q.IsKeeper() {
+		list = append(list, ActionCard{"review " + string(last.ID), q.Translate("review.title"), q.Translate("review.call", "n", n), TheftReviewPath, q.Translate("review.button")})
+	}
+	if q.Now().Sub(time.UnixMilli(last.Until)) >= status.TheftDisplayPeriod {
+		return list
+	}
+	house, _ := r.House(last.House)
+	risk := p.Losses.CredentialsAtRisk(q.User.Account, last)
+	if text := p.describeOwnExposure(q, risk); text != "" {
+		head := q.Translate("theft.head", "place", q.Translator.FormatPlace(last.Name, house.Name))
+		list = append(list, ActionCard{"theft " + string(last.ID), head, text, "/me", q.Translate("theft.button")})
+	}
+	if risk.Links > 0 {
+		list = append(list, ActionCard{"links " + string(last.ID), q.Translate("theft.links.head"), q.Translate("theft.links", "n", risk.Links), "/links", q.Translate("theft.links.button")})
+	}
+	return list
+}
+
+// describeOwnExposure says what was revoked of the reader's, and what they should check.
+func (p *Pages) describeOwnExposure(q *page.Request, risk circle.CredentialRisk) string {
+	own := map[circlestate.CredentialKind][]string{}
+	for _, e := range slices.DeleteFunc(p.Losses.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.User.Account }) {
+		own[e.Ref.Kind] = append(own[e.Ref.Kind], "“"+e.Title+"”")
+	}
+	var sentences []string
+	if risk.Password && len(own[circlestate.CredPassword]) == 0 {
+		sentences = append(sentences, q.Translate("theft.own.password"))
+	}
+	for _, kind := range []circlestate.CredentialKind{circlestate.CredAppPassword, circlestate.CredPassword, circlestate.CredPasskey} {
+		if titles := own[kind]; len(titles) > 0 {
+			sentences = append(sentences, q.Translate("theft.own."+strconv.Itoa(int(kind)), "n", len(titles), "titles", q.Translator.JoinList(titles)))
+		}
+	}
+	if risk.UnknownOrigin > 0 {
+		sentences = append(sentences, q.Translate("theft.own.unknown"))
+	}
+	if risk.AppPasswords > 0 {
+		sentences = append(sentences, q.Translate("theft.own.digest"))
+	}
+	return strings.Join(sentences, " ")
+}

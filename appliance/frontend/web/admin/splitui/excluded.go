@@ -1,0 +1,171 @@
+package splitui
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"time"
+
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/text/translit"
+)
+
+// newCircleTimeout is how long a page waits for a circle to begin, which reads the whole log.
+const newCircleTimeout = time.Minute
+
+// excludedBody says what happened to a box, and offers three ways.
+type excludedBody struct {
+	*circlesplit.Exclusion
+	Heading, ExclusionText, RemainingHousesText string
+	Spaces                                      []spaceRow
+	IsBoxKeeper                                 bool
+}
+
+// spaceRow is a person's files, or an album: to download, or else with where it is.
+type spaceRow struct{ Title, DownloadURL, LocationText string }
+
+func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string {
+	if exclusion.Stolen {
+		return q.Translate("out.head.stolen")
+	}
+	return q.Translate("out.head", "circle", exclusion.CircleName)
+}
+
+// withExclusion has a page shown at a box that is out; with keeper, to its keeper alone.
+func (p *Pages) withExclusion(q *page.Request, keeperOnly bool, show func(*circlesplit.Exclusion) error) error {
+	switch exclusion := p.Splits.Exclusion(); {
+	case exclusion == nil:
+		q.Redirect("/")
+		return nil
+	case keeperOnly && !q.IsKeeperOfThisBox():
+		return q.RenderNotYourBox()
+	default:
+		return show(exclusion)
+	}
+}
+
+func (p *Pages) handleExcludedPage(q *page.Request) error {
+	return p.withExclusion(q, false, func(exclusion *circlesplit.Exclusion) error {
+		spaces, err := p.Splits.UserSpaces(q.R.Context(), q.User.Account)
+		if err != nil {
+			return err
+		}
+		body := excludedBody{Exclusion: exclusion, Heading: exclusionHeading(q, exclusion), RemainingHousesText: exclusion.RemainingBoxes.Translate(q.Translator), IsBoxKeeper: q.IsKeeperOfThisBox()}
+		if body.ExclusionText = q.Translate("out.since", "since", q.FormatTime(exclusion.Since)); len(exclusion.SignedBy) > 0 {
+			body.ExclusionText = q.Translate("out.by", "names", circlesplit.FormatUserNames(q.Translator, exclusion.SignedBy), "since", q.FormatTime(exclusion.Since))
+		}
+		for _, t := range spaces {
+			row := spaceRow{Title: cmp.Or(t.Title, q.Translate("out.own-files")), DownloadURL: "/zip/" + url.PathEscape(t.Name) + "/"}
+			if len(t.OtherHolders) == 0 {
+				t.OtherHolders = exclusion.RemainingBoxes
+			}
+			if !t.HasLocalReplica {
+				row.DownloadURL, row.LocationText = "", q.Translate("out.not-here", "houses", t.OtherHolders.Translate(q.Translator))
+			}
+			body.Spaces = append(body.Spaces, row)
+		}
+		return q.Render("out", page.Page{Title: q.Translate("out.title"), ActiveTab: "circle", Body: body})
+	})
+}
+
+// newCircleBody asks for a circle of one's own.
+type newCircleBody struct {
+	Successor       *circlesplit.SuccessorCircle
+	CompanionBoxes  []boxCheckbox
+	MissingDataText string
+	SuggestedName   string
+}
+
+func (p *Pages) handleNewCirclePage(q *page.Request) error {
+	return p.renderNewCirclePage(q, q.NewForm())
+}
+
+func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form) error {
+	return p.withExclusion(q, true, func(exclusion *circlesplit.Exclusion) error {
+		missing, _, err := p.Splits.DataCoverage(q.R.Context())
+		if err != nil {
+			return err
+		}
+		body := newCircleBody{Successor: exclusion.Successor, SuggestedName: q.LocalBoxNames().House}
+		if len(missing) > 0 {
+			body.MissingDataText = q.Translate("own.lacks", "names", circlesplit.FormatUserNames(q.Translator, missing), "houses", exclusion.RemainingBoxes.Translate(q.Translator))
+		}
+		for _, b := range exclusion.Companions {
+			on := q.R.Method == "GET" || slices.Contains(q.R.Form["with"], string(b.ID))
+			body.CompanionBoxes = append(body.CompanionBoxes, boxCheckbox{ID: b.ID, Location: q.Translator.FormatPlace(b.Box, b.House), Checked: on})
+		}
+		return q.Render("own", page.Page{Title: q.Translate("out.own"), ActiveTab: "circle", Form: f, Body: body})
+	})
+}
+
+func (p *Pages) handleCreateCircle(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	rerender := func(f *page.Form) error { return p.renderNewCirclePage(q, f) }
+	if !q.IsKeeperOfThisBox() || !f.Require("circle", "password") {
+		return rerender(f)
+	}
+	var companions []ident.BoxID
+	for _, id := range q.R.Form["with"] {
+		companions = append(companions, ident.BoxID(id))
+	}
+	ctx, cancel := context.WithTimeout(q.R.Context(), newCircleTimeout)
+	defer cancel()
+	successor, err := p.Splits.ContinueAsNewCircle(ctx, f.Get("circle"), companions, q.User.LoginName, f.Get("password"))
+	switch {
+	case errors.Is(err, roster.ErrInvalidName):
+		f.AddError("circle", "error.name")
+		return rerender(f)
+	case err != nil:
+		return renderFormError(q, f, err, rerender, "password")
+	case successor != nil:
+		return q.Render("message", page.Page{Title: q.Translate("out.own"), Body: page.Message{
+			Title: q.Translate("own.moves", "circle", successor.Name), Text: q.Translate("own.moves.text"), Link: "/", LinkText: q.Translate("nav.home")}})
+	}
+	q.RedirectFlash("/", page.Flash{Text: q.Translate("own.done", "circle", q.LocalBoxNames().Circle), Details: []string{q.Translate("own.done.next")}})
+	return nil
+}
+
+func (p *Pages) handleFactoryResetPage(q *page.Request) error {
+	return p.renderFactoryResetPage(q, q.NewForm())
+}
+
+func (p *Pages) renderFactoryResetPage(q *page.Request, f *page.Form) error {
+	return p.withExclusion(q, true, func(*circlesplit.Exclusion) error {
+		_, onlyHere, err := p.Splits.DataCoverage(q.R.Context())
+		if err != nil {
+			return err
+		}
+		var names string
+		if len(onlyHere) > 0 {
+			names = circlesplit.FormatUserNames(q.Translator, onlyHere)
+		}
+		return q.Render("out-anew", page.Page{Title: q.Translate("out.anew"), ActiveTab: "circle", Form: f, Body: names})
+	})
+}
+
+func (p *Pages) handleFactoryReset(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	rerender := func(f *page.Form) error { return p.renderFactoryResetPage(q, f) }
+	if p.Splits.Exclusion() == nil || !q.IsKeeperOfThisBox() || !f.Require("box-name", "password") {
+		return rerender(f)
+	}
+	if !translit.NamesMatch(f.Get("box-name"), q.LocalBoxNames().Box) {
+		f.AddError("box-name", "retire.name", "box", q.LocalBoxNames().Box)
+		return rerender(f)
+	}
+	if err := q.User.ConfirmPassword(q.R.Context(), p.Authenticator.Login, f.Get("password")); err != nil {
+		return q.RenderFormError(f, err, rerender, "password")
+	}
+	return p.FactoryReset(q)
+}

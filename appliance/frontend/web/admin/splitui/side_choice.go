@@ -1,0 +1,81 @@
+package splitui
+
+import (
+	"cmp"
+	"strconv"
+
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/frontend/page"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// sideChoiceBody asks a person with which side they stay.
+type sideChoiceBody struct {
+	circlesplit.UserSplit
+	LocalHousesText, RemoteHousesText string
+	Login                             string
+	DaysUntilRemoval                  int
+	LeavesThisSide                    bool
+	Options                           []sideOption
+}
+
+type sideOption struct {
+	Value         circlestate.StayOption
+	Heading, Text string
+	Selected      bool
+}
+
+func (p *Pages) handleSideChoicePage(q *page.Request) error {
+	return p.renderSideChoicePage(q, q.NewForm())
+}
+
+func (p *Pages) renderSideChoicePage(q *page.Request, f *page.Form) error {
+	s, ok := p.Splits.SplitForUser(q.User.Account)
+	if !ok || len(s.RemoteBoxes) == 0 {
+		q.Redirect("/")
+		return nil
+	}
+	body := sideChoiceBody{UserSplit: s, Login: q.User.LoginName, LocalHousesText: s.LocalBoxes.Translate(q.Translator), RemoteHousesText: s.RemoteBoxes.Translate(q.Translator), DaysUntilRemoval: daysUntilRemoval(s), LeavesThisSide: s.Choice == circlestate.StayOnOtherSide}
+	houses := []any{"here", body.LocalHousesText, "there", body.RemoteHousesText}
+	chosen := cmp.Or(sideChoiceFromForm(f), s.Choice, circlestate.StayOnBothSides)
+	for _, o := range []sideOption{
+		{Value: circlestate.StayOnBothSides, Heading: q.Translate("side.both"), Text: q.Translate("side.both.text")},
+		{Value: circlestate.StayOnThisSide, Heading: q.Translate("side.here", houses...), Text: q.Translate("side.here.text", houses...)},
+		{Value: circlestate.StayOnOtherSide, Heading: q.Translate("side.there", houses...), Text: q.Translate("side.there.text", houses...)},
+	} {
+		if o.Selected = o.Value == chosen; s.CanChoose(o.Value) {
+			body.Options = append(body.Options, o)
+		}
+	}
+	return q.Render("side", page.Page{Title: q.Translate("side.title"), ActiveTab: "me", Form: f, Body: body})
+}
+
+func sideChoiceFromForm(f *page.Form) circlestate.StayOption {
+	n, _ := strconv.ParseUint(f.Get("stay"), 10, 8) // no choice is refused later
+	return circlestate.StayOption(n)
+}
+
+func (p *Pages) handleChooseSide(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	rerender := func(f *page.Form) error { return p.renderSideChoicePage(q, f) }
+	choice := sideChoiceFromForm(f)
+	if choice != circlestate.StayOnBothSides && !f.Require("password") {
+		return rerender(f)
+	}
+	if err := p.Splits.ChooseSide(q.R.Context(), q.User.LoginName, choice, f.Get("password")); err != nil {
+		return renderFormError(q, f, err, rerender, "password")
+	}
+	s, _ := p.Splits.SplitForUser(q.User.Account)
+	n := page.Flash{Text: q.Translate("side.done.both"), Link: sideChoicePath, LinkText: q.Translate("side.change")}
+	switch choice {
+	case circlestate.StayOnThisSide:
+		n.Text, n.Details = q.Translate("side.done", "houses", s.LocalBoxes.Translate(q.Translator)), []string{q.Translate("side.done.tell", "there", s.RemoteBoxes.Translate(q.Translator))}
+	case circlestate.StayOnOtherSide:
+		n.Text = q.Translate("side.done", "houses", s.RemoteBoxes.Translate(q.Translator))
+	}
+	q.RedirectFlash("/", n)
+	return nil
+}

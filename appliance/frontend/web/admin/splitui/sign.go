@@ -1,0 +1,188 @@
+package splitui
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/text/collation"
+)
+
+// boxCheckbox is a box that a form asks about.
+type boxCheckbox struct {
+	ID       ident.BoxID
+	Location string
+	IsOwnBox bool
+	Checked  bool
+}
+
+// splitBody says what a parting means, and takes a keeper's word.
+type splitBody struct {
+	circlesplit.Preview
+	LeavingText, StayingText          string
+	BlockedReason                     string
+	SignedByText, SignersText         string
+	NeedsUserSignature, UserHasSigned bool
+	OneSidedData                      oneSidedData
+}
+
+// oneSidedData is whose files one side alone would have.
+type oneSidedData struct {
+	LeavingBoxes   circlesplit.BoxList
+	Lines          []string
+	UncopiedOwners []uncopiedOwner
+	Copying        bool
+}
+
+type uncopiedOwner struct {
+	ID          ident.AccountID
+	Description string
+}
+
+func (p *Pages) handleSplitPage(q *page.Request) error {
+	if err := q.R.ParseForm(); err != nil {
+		return page.ErrFormTooLarge
+	}
+	if len(q.R.Form["box"]) == 0 {
+		return p.renderBoxSelection(q, q.NewForm())
+	}
+	return p.renderSplitPreview(q, q.NewForm())
+}
+
+// renderBoxSelection asks which boxes go.
+func (p *Pages) renderBoxSelection(q *page.Request, f *page.Form) error {
+	switch {
+	case p.Splits.Exclusion() != nil:
+		q.Redirect(ExcludedPagePath)
+		return nil
+	case !q.IsKeeper():
+		return q.RenderKeepersOnly()
+	}
+	r := q.Circle.Roster()
+	var boxes []boxCheckbox
+	for _, b := range r.Members() {
+		h, _ := r.House(b.House)
+		boxes = append(boxes, boxCheckbox{b.ID, q.Translator.FormatPlace(b.Name, h.Name), b.Keeper == q.User.Account, slices.Contains(q.R.Form["box"], string(b.ID))})
+	}
+	collation.Sort(boxes, func(t boxCheckbox) string { return t.Location })
+	return q.Render("part-which", page.Page{Title: q.Translate("part.title"), ActiveTab: "circle", Form: f, Body: boxes})
+}
+
+func (p *Pages) previewSplit(q *page.Request) (circlesplit.Preview, error) {
+	return p.Splits.Preview(q.R.Context(), q.R.Form["box"], q.User.Account)
+}
+
+func (p *Pages) renderSplitPreview(q *page.Request, f *page.Form) error {
+	o, err := p.previewSplit(q)
+	if err != nil {
+		return renderFormError(q, f, err, func(f *page.Form) error { return p.renderBoxSelection(q, f) })
+	}
+	body := splitBody{
+		Preview: o, LeavingText: o.Leaving.Translate(q.Translator), StayingText: o.Staying.Translate(q.Translator), SignersText: o.DescribeSigners(q.Translator),
+		NeedsUserSignature: o.NeedsSignatureFrom(q.User.Account), UserHasSigned: o.IsSignedBy(q.User.Account), OneSidedData: newOneSidedData(q, o),
+	}
+	if refusal, ok := errors.AsType[*circlesplit.RefusedError](o.CheckCanSign(q.Translator)); ok {
+		body.BlockedReason = refusal.Translate(q.Translator)
+	}
+	if o.HasSignatures() {
+		body.SignedByText = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.Signed))
+	}
+	return q.Render("part", page.Page{Title: q.Translate("part.title"), ActiveTab: "circle", Form: f, Body: body, AutoUpdates: body.OneSidedData.Copying})
+}
+
+func newOneSidedData(q *page.Request, o circlesplit.Preview) oneSidedData {
+	c := oneSidedData{LeavingBoxes: o.Leaving, Lines: o.DescribeOneSidedData(q.Translator)}
+	for _, h := range slices.Concat(o.OnlyLeaving, o.OnlyStaying) {
+		if c.Copying = c.Copying || h.Copying; !h.Copying {
+			c.UncopiedOwners = append(c.UncopiedOwners, uncopiedOwner{h.ID, i18n.Capitalize(h.Translate(q.Translator))})
+		}
+	}
+	return c
+}
+
+func (p *Pages) handleLiveOneSidedData(q *page.Request) error {
+	if err := q.R.ParseForm(); err != nil {
+		return page.ErrFormTooLarge
+	}
+	if _, err := p.previewSplit(q); err != nil { // no split is being prepared, or it is over
+		q.W.WriteHeader(http.StatusNoContent)
+		return nil
+	}
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		o, err := p.previewSplit(q)
+		if err != nil {
+			return "", nil, err
+		}
+		html, err := q.RenderFragment("part", "copies", newOneSidedData(q, o))
+		return html, nil, err
+	})
+}
+
+// withSplitPreview reads a form about a parting, and has do answer it. What goes wrong there stands in the form.
+func (p *Pages) withSplitPreview(q *page.Request, action func(*page.Form, circlesplit.Preview) error) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	o, err := p.previewSplit(q)
+	if err == nil {
+		err = action(f, o)
+	}
+	if err != nil {
+		return renderFormError(q, f, err, func(f *page.Form) error { return p.renderSplitPreview(q, f) }, "password")
+	}
+	return nil
+}
+
+func (p *Pages) handleSignSplit(q *page.Request) error {
+	return p.withSplitPreview(q, func(f *page.Form, o circlesplit.Preview) error {
+		if o.HasOneSidedData() && f.Get("anyway") == "" {
+			f.Error = q.Translate("part.anyway.need")
+		}
+		if !f.Require("password") || f.Failed() {
+			return p.renderSplitPreview(q, f)
+		}
+		result, err := p.Splits.Sign(q.R.Context(), q.R.Form["box"], q.User.LoginName, f.Get("password"))
+		switch {
+		case err != nil:
+			return err
+		case result.SignaturesNeeded > 0:
+			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("gone.more", "n", result.SignaturesNeeded)})
+		case !result.Completed:
+			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.signed.all", "houses", o.Staying.Translate(q.Translator))})
+		case o.Leaving.Contains(q.BoxID):
+			q.Redirect(ExcludedPagePath)
+		default:
+			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.done", "houses", o.Leaving.Translate(q.Translator)), Details: []string{q.Translate("part.done.next")}})
+		}
+		return nil
+	})
+}
+
+func (p *Pages) handleCopyOneSidedData(q *page.Request) error {
+	return p.withSplitPreview(q, func(_ *page.Form, o circlesplit.Preview) error {
+		users := []ident.AccountID{}
+		for _, id := range q.R.Form["person"] {
+			users = append(users, ident.AccountID(id))
+		}
+		err := p.Splits.CopyOneSidedData(q.R.Context(), q.R.Form["box"], q.User.Account, users)
+		if err == nil {
+			q.Redirect(splitPreviewPath(o))
+		}
+		return err
+	})
+}
+
+func (p *Pages) handleWithdrawSignature(q *page.Request) error {
+	return p.withSplitPreview(q, func(*page.Form, circlesplit.Preview) error {
+		err := p.Splits.Withdraw(q.R.Context(), q.R.Form["box"], q.User.Account)
+		if err == nil {
+			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.withdrawn")})
+		}
+		return err
+	})
+}

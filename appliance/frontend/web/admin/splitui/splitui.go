@@ -1,0 +1,124 @@
+// Package splitui is the pages on which a circle becomes two: keepers sign, a box that is out offers its
+// three ways, and each person chooses a side.
+package splitui
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"net/url"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Templates are the pages.
+//
+//go:embed templates
+var Templates embed.FS
+
+// Authenticator tell whether somebody is who they say; *account.Authenticator does.
+type Authenticator interface {
+	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
+}
+
+// Pages are the pages. All fields are needed.
+type Pages struct {
+	Splits        *circlesplit.Manager
+	Authenticator Authenticator
+	// FactoryReset erases the box, and answers the request.
+	FactoryReset page.Handler
+}
+
+// ExcludedPagePath is the page of a box that is out.
+const ExcludedPagePath = "/box/out"
+
+const sideChoicePath = "/me/side"
+
+// Routes lists what people who are logged in may open, and send.
+func (p *Pages) Routes() map[string]page.Handler {
+	return map[string]page.Handler{
+		"GET /circle/part":           p.handleSplitPage,
+		"POST /circle/part":          p.handleSignSplit,
+		"GET /live/part":             p.handleLiveOneSidedData,
+		"POST /circle/part/copy":     p.handleCopyOneSidedData,
+		"POST /circle/part/withdraw": p.handleWithdrawSignature,
+		"GET " + ExcludedPagePath:    p.handleExcludedPage,
+		"GET /box/out/own":           p.handleNewCirclePage,
+		"POST /box/out/own":          p.handleCreateCircle,
+		"GET /box/out/anew":          p.handleFactoryResetPage,
+		"POST /box/out/anew":         p.handleFactoryReset,
+		"GET " + sideChoicePath:      p.handleSideChoicePage,
+		"POST " + sideChoicePath:     p.handleChooseSide,
+	}
+}
+
+// ActionCard is something that a person should look at, for their first page.
+type ActionCard struct{ Key, Head, Text, Path, Button string }
+
+// sideReminderPeriod is how long after a parting somebody who chooses nothing is asked.
+const sideReminderPeriod = 30 * 24 * time.Hour
+
+// ActionCards lists what partings ask of whoever looks.
+func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
+	if exclusion := p.Splits.Exclusion(); exclusion != nil {
+		return []ActionCard{{"out", exclusionHeading(q, exclusion), q.Translate("out.call.text"), ExcludedPagePath, q.Translate("out.call")}}
+	}
+	for _, o := range p.Splits.PendingSplits() {
+		c := ActionCard{Key: "part " + splitPreviewPath(o), Head: q.Translate("part.call", "houses", o.Leaving.Translate(q.Translator)), Path: splitPreviewPath(o)}
+		c.Text, c.Button = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.Signed))+" "+o.DescribeSigners(q.Translator), q.Translate("part.call.look")
+		if o.NeedsSignatureFrom(q.User.Account) {
+			c.Button = q.Translate("deed.answer")
+		}
+		if o.NeedsSignatureFrom(q.User.Account) || o.IsSignedBy(q.User.Account) {
+			list = append(list, c)
+		}
+	}
+	if c, ok := p.sideChoiceCard(q); ok {
+		list = append(list, c)
+	}
+	return list
+}
+
+func (p *Pages) sideChoiceCard(q *page.Request) (c ActionCard, ok bool) {
+	s, ok := p.Splits.SplitForUser(q.User.Account)
+	otherSide := s.RemoteBoxes.Translate(q.Translator)
+	switch {
+	case !ok || len(s.RemoteBoxes) == 0:
+		return c, false
+	case s.Choice == circlestate.StayOnOtherSide:
+		return ActionCard{"leaves", q.Translate("side.leaves", "n", daysUntilRemoval(s)), q.Translate("side.leaves.text", "there", otherSide), sideChoicePath, q.Translate("side.call.undo")}, true
+	case s.Choice != 0 || q.Now().Sub(s.Since) > sideReminderPeriod:
+		return c, false
+	case s.FilesOnlyThere:
+		return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.only-there", "there", otherSide), sideChoicePath, q.Translate("side.call.choose")}, true
+	case s.FilesOnlyHere:
+		return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.only-here", "there", otherSide), sideChoicePath, q.Translate("side.call.choose")}, true
+	}
+	return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.call.text"), sideChoicePath, q.Translate("side.call.choose")}, true
+}
+
+func daysUntilRemoval(s circlesplit.UserSplit) int {
+	return int((s.TimeRemaining + 24*time.Hour - 1) / (24 * time.Hour))
+}
+
+func splitPreviewPath(o circlesplit.Preview) string {
+	boxes := url.Values{}
+	for _, b := range o.Leaving {
+		boxes.Add("box", string(b.ID))
+	}
+	return "/circle/part?" + boxes.Encode()
+}
+
+// renderFormError is page.Request.RenderFormError that knows the refusals of partings, too.
+func renderFormError(q *page.Request, f *page.Form, err error, show func(*page.Form) error, fields ...string) error {
+	if refusal, ok := errors.AsType[*circlesplit.RefusedError](err); ok {
+		f.Error = i18n.Capitalize(refusal.Translate(q.Translator))
+		return show(f)
+	}
+	return q.RenderFormError(f, err, show, fields...)
+}

@@ -1,0 +1,81 @@
+package web
+
+import (
+	"errors"
+
+	"redhen/appliance/frontend/page"
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/flash"
+)
+
+// adoptDiskBody is what the page about disks with the data of a box shows.
+type adoptDiskBody struct {
+	NeedsCode bool
+	Disks     []adoptableDisk
+}
+
+// adoptableDisk is one of them. Two may have one name and one size.
+type adoptableDisk struct {
+	datadisk.Candidate
+	Used string // until when, and for how much; empty: not known
+}
+
+// adoptableDisks lists the disks that this box may go on with: a fresh one, since what its card
+// has goes.
+func (q *request) adoptableDisks() []datadisk.Candidate {
+	if q.cfg.DiskAdopter == nil || q.cfg.Circle.IsClaimed() {
+		return nil
+	}
+	return q.cfg.DiskAdopter.AdoptableDisks()
+}
+
+func (q *request) handleAdoptDiskPage() error {
+	if q.cfg.Circle.IsClaimed() {
+		return q.renderAlreadyClaimed()
+	}
+	return q.renderAdoptDisk(q.NewForm())
+}
+
+func (q *request) renderAdoptDisk(f *page.Form) error {
+	var disks []adoptableDisk
+	for _, t := range q.adoptableDisks() {
+		d := adoptableDisk{Candidate: t}
+		if !t.LastUsed.IsZero() {
+			d.Used = q.Translate("found.used", "size", q.Translator.FormatBytes(t.UsedBytes), "at", q.Translator.FormatLongDate(t.LastUsed))
+		}
+		disks = append(disks, d)
+	}
+	if len(disks) == 0 {
+		return q.renderNotFound()
+	}
+	return q.Render("found", page.Page{Title: q.Translate("found.title"), Form: f, Body: adoptDiskBody{q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()), disks}})
+}
+
+// handleAdoptDisk has the box be the one whose data a disk has. Whoever may claim the box may do it.
+func (q *request) handleAdoptDisk() error {
+	if q.cfg.Circle.IsClaimed() {
+		return q.renderAlreadyClaimed()
+	}
+	if q.cfg.DiskAdopter == nil {
+		return q.renderNotFound()
+	}
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if err := q.cfg.ClaimGuard.Check(q.ClientAddr(), f.Get("code")); err != nil {
+		return q.RenderFormError(f, err, q.renderAdoptDisk, "code")
+	}
+	t, err := q.cfg.DiskAdopter.AdoptDisk(f.Get("disk"))
+	if r, ok := errors.AsType[*flash.RefusedError](err); ok && r.Code != "" {
+		f.Error = q.Translate("disk.wrong."+r.Code, r.Details...)
+		return q.renderAdoptDisk(f)
+	}
+	if err != nil {
+		q.cfg.Logger.Warn("go on with disk", "disk", t.Name, "err", err)
+		f.Error = q.Translate("found.failed", "disk", t.Name)
+		return q.renderAdoptDisk(f)
+	}
+	return q.Render("message", page.Page{Title: q.Translate("found.title"), Body: page.Message{Title: q.Translate("found.title"), Text: q.Translate("found.done", "disk", t.Name),
+		Link: "/", LinkText: q.Translate("found.link"), AwaitsRestart: true}})
+}

@@ -1,0 +1,70 @@
+package web
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/flash"
+)
+
+// fakeDiskAdopter are disks with the data of a box.
+type fakeDiskAdopter struct {
+	disks         []datadisk.Candidate
+	adoptedDevice string
+	adoptErr      error
+}
+
+func (d *fakeDiskAdopter) AdoptableDisks() []datadisk.Candidate { return d.disks }
+
+func (d *fakeDiskAdopter) AdoptDisk(device string) (datadisk.Candidate, error) {
+	if d.adoptErr == nil {
+		d.adoptedDevice = device
+	}
+	return d.disks[0], d.adoptErr
+}
+
+// TestAdoptDisk_RequiresUnclaimedBoxAndCode: to whoever may claim it, and only while it belongs
+// to nobody.
+func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
+	disks := &fakeDiskAdopter{}
+	w := newTestEnvWith(t, func(c *Config) { c.DiskAdopter = disks })
+	b := w.newBrowser()
+	if body, _ := b.get("/"); strings.Contains(body, "/found") {
+		t.Error("a disk is offered that is not there")
+	}
+	disks.disks = []datadisk.Candidate{{Device: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
+	body, _ := b.get("/")
+	assertContains(t, body, "Or go on with what is on the disk", "“Extreme 55AE” has the data of a box.")
+	body, _ = b.get("/found")
+	assertContains(t, body, "Nothing on the disk is erased.", "Go on with “Extreme 55AE”, 1.0 TB", "Code of the box")
+	twin := disks.disks[0]
+	twin.Device, twin.UsedBytes, twin.LastUsed = "/dev/sdb", 5e9, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	disks.disks = append(disks.disks, twin)
+	body, _ = b.get("/found")
+	assertContains(t, body, "More than one disk", "It holds 5.0 GB, and was last used on 1 March 2026.")
+	r := httptest.NewRequest("POST", "/found", strings.NewReader("disk=/dev/sda&code=guess")) // from afar
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	r.Header.Set("Origin", "http://"+b.host)
+	body = b.readBody(b.do(r))
+	if assertContains(t, body, "That is not the code of this box."); disks.adoptedDevice != "" {
+		t.Fatal("taken without the code")
+	}
+	disks.adoptErr = &flash.RefusedError{Code: string(datadisk.CodeDiskNotFound), Details: []any{"device", "/dev/sda"}}
+	body, _ = b.post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	assertContains(t, body, "The disk /dev/sda is not there any more.")
+	disks.adoptErr = nil
+	body, _ = b.post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	if assertContains(t, body, "The box restarts now and goes on with “Extreme 55AE”."); disks.adoptedDevice != "/dev/sda" {
+		t.Errorf("%q was taken", disks.adoptedDevice)
+	}
+
+	disks.adoptedDevice = ""
+	w.createCircle()
+	body, _ = b.post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	if assertContains(t, body, "This box is taken."); disks.adoptedDevice != "" {
+		t.Error("a box that belongs to somebody goes on with another's disk")
+	}
+}

@@ -1,0 +1,187 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/system/firstboot"
+	"redhen/provision/pair"
+)
+
+// browserAtSharedName is somebody's browser at redhen.local.
+func (w *testEnv) browserAtSharedName() *testBrowser {
+	b := w.newBrowser()
+	b.host, b.remoteAddr = "redhen.local", homeClientAddr
+	return b
+}
+
+// extractAutoLoginLink is the link of a greeting, which leads to the box's own name.
+func extractAutoLoginLink(t *testing.T, body string) string {
+	t.Helper()
+	m := regexp.MustCompile(`class="button" href="(http://mill-lane\.local/arrive/[A-Z2-7]+)"`).FindStringSubmatch(body)
+	if m == nil {
+		t.Fatalf("no way in: %s", body[max(0, strings.Index(body, "<main")):])
+	}
+	return m[1]
+}
+
+// TestAutoLogin_LogsInAfterSetup: from redhen.local one press leads into the box at its own
+// name, whether a circle is begun, a gift is taken, or the box has joined one.
+func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
+	for name, setUp := range map[string]func(*testing.T) (*testEnv, *testBrowser, string){
+		"begin": func(t *testing.T) (*testEnv, *testBrowser, string) {
+			w := newTestEnv(t)
+			b := w.browserAtSharedName()
+			body, _ := b.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword)
+			return w, b, body
+		},
+		"gift": func(t *testing.T) (*testEnv, *testBrowser, string) {
+			w, _ := newEnvWithSDCard(t, firstboot.State{})
+			w.admitAsGift()
+			b := w.browserAtSharedName()
+			body, _ := b.post("/receive", "code", "ABCD-2345", "person", "Ada Brown", "login", "ada", "password", testPassword)
+			return w, b, body
+		},
+		"join": func(t *testing.T) (*testEnv, *testBrowser, string) {
+			w := newTestEnv(t)
+			w.joinFunc = func(context.Context, func(pair.JoinProgress)) error { w.createCircle(); return nil }
+			go w.server.Run(t.Context())
+			b := w.browserAtSharedName()
+			b.post("/join", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+			w.waitForJoinEnd()
+			if body, _ := w.newBrowser().get("/joining"); strings.Contains(body, "/arrive/") {
+				t.Error("whoever opens the page of somebody’s joining is let in as them")
+			}
+			body, _ := b.get(b.path) // loaded again
+			return w, b, body
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, b, body := setUp(t)
+			assertContains(t, body, "Welcome, Ada Brown.", ">ada</dd>", ">mill-lane.local</dd>")
+			if len(b.cookies) != 0 || b.host != "redhen.local" {
+				t.Errorf("at %s with %v", b.host, b.cookies)
+			}
+			body, _ = b.get(extractAutoLoginLink(t, body))
+			assertContains(t, body, "Is everything safe?")
+			if b.host != "mill-lane.local" || b.path != "/" {
+				t.Errorf("at %s%s", b.host, b.path)
+			}
+			if _, err := w.Account("ada"); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// TestAutoLogin_WorksOnlyOnce: and for nobody but the browser that made it. What only looks at the
+// link uses nothing up; whoever presses it again is in.
+func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
+	w := newTestEnv(t)
+	b := w.browserAtSharedName()
+	body, _ := b.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	greeted, link := b.path, extractAutoLoginLink(t, body)
+	path := link[strings.Index(link, "/arrive"):]
+	b.host = "mill-lane.local"
+	for _, makePrefetch := range []func(*http.Request){
+		func(r *http.Request) { r.Method = "HEAD" },
+		func(r *http.Request) { r.Header.Set("Sec-Purpose", "prefetch;prerender") },
+		func(r *http.Request) { r.Header.Set("X-Moz", "prefetch") },
+	} {
+		r := httptest.NewRequest("GET", path, nil)
+		r.RemoteAddr = homeClientAddr
+		makePrefetch(r)
+		if res := b.do(r); len(res.Cookies()) != 0 {
+			t.Errorf("%s %v logs in", r.Method, r.Header)
+		}
+	}
+	phone := w.newBrowser()
+	phone.host, phone.remoteAddr = "mill-lane.local", "192.168.1.77:4711"
+	body, _ = phone.get(link)
+	assertContains(t, body, "Log in as Ada Brown?")
+	if len(phone.cookies) != 0 {
+		t.Error("somebody else’s browser is logged in without a question")
+	}
+	b.get(link)
+	body, _ = b.get(link)
+	assertContains(t, body, "Is everything safe?")
+	body, _ = phone.post(path)
+	assertContains(t, body, `value="ada.brown"`, "Log in")
+	if len(phone.cookies) != 0 {
+		t.Error("it opens twice")
+	}
+	b.host = "redhen.local"
+	body, _ = b.get(greeted)
+	assertContains(t, body, "Welcome, Ada Brown.")
+	body, _ = b.get("/arrive/GUESS")
+	assertContains(t, body, "The box of this house")
+}
+
+// TestAutoLogin_Expires after some minutes; then the page for logging in knows the name.
+func TestAutoLogin_Expires(t *testing.T) {
+	w := newTestEnv(t)
+	b := w.browserAtSharedName()
+	body, _ := b.post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	w.now = func() time.Time { return time.Now().Add(autoLoginTTL + time.Second) }
+	body, _ = b.get(extractAutoLoginLink(t, body))
+	assertContains(t, body, `value="ada.brown"`, `action="/login"`)
+}
+
+// TestClaim_DoubleSubmitGreetsAgain: whoever presses a button twice is greeted, and not told that the box is
+// taken; anybody else is.
+func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
+	w := newTestEnv(t)
+	form := []string{"circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword}
+	w.browserAtSharedName().post("/claim", form...)
+	body, _ := w.browserAtSharedName().post("/claim", form...)
+	assertContains(t, body, "Welcome, Ada Brown.")
+	body, _ = w.newBrowser().post("/claim", form...)
+	assertContains(t, body, "Is everything safe?")
+	form[7] = "three white hens"
+	body, _ = w.browserAtSharedName().post("/claim", form...)
+	assertContains(t, body, "This box is taken.")
+}
+
+// TestForms_NeverRedirectToAnotherHost: where a form has to, a page does.
+func TestForms_NeverRedirectToAnotherHost(t *testing.T) {
+	w := newTestEnv(t)
+	if err := w.Create(t.Context(), "Riverside", circle.BoxLocation{House: "Mill Lane", Box: "Mabel"}, circle.UserDetails{Login: "ada", FullName: "Ada Brown", Password: testPassword}); err != nil {
+		t.Fatal(err)
+	}
+	b := w.browserAtSharedName()
+	body, code := b.post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	assertContains(t, body, `href="http://mill-lane.local/login"`)
+	if code != http.StatusOK || b.host != "redhen.local" {
+		t.Errorf("%d at %s", code, b.host)
+	}
+}
+
+func TestPendingLoginStore_IsBounded(t *testing.T) {
+	now := time.Now()
+	s := newPendingLoginStore(func() time.Time { return now })
+	for i := range 2 * maxPendingLogins {
+		now = now.Add(time.Second)
+		s.add(strings.Repeat("x", i+1), pendingLogin{login: "ada"})
+	}
+	if _, ok := s.lookup(strings.Repeat("x", 2*maxPendingLogins)); !ok || len(s.byCode) != maxPendingLogins {
+		t.Errorf("%d are remembered, or the last is not", len(s.byCode))
+	}
+}
+
+// TestClaim_OnSetupHotspotLeadsToWifiPage is told their name, too, and goes on to the Wi-Fi:
+// nothing else is reached there.
+func TestClaim_OnSetupHotspotLeadsToWifiPage(t *testing.T) {
+	w, a := newEnvWithWifi(t)
+	a.onSetupHotspot = true
+	body, _ := w.newBrowser().post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	assertContains(t, body, "Welcome, Ada Brown.", ">ada.brown</dd>", `href="/wifi"`, ">mill-lane.local</dd>")
+	if strings.Contains(body, "/arrive/") {
+		t.Error("there is a way that leads nowhere")
+	}
+}

@@ -1,0 +1,202 @@
+package web
+
+import (
+	"archive/zip"
+	"bytes"
+	"fmt"
+	"html"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+	_ "time/tzdata"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// buildICalendar is a calendar; each event is its title and then its lines, with | between them.
+func buildICalendar(events ...string) string {
+	var b strings.Builder
+	for i, e := range events {
+		fmt.Fprintf(&b, "BEGIN:VEVENT\nUID:%d-%.3s\nSUMMARY:%s\nEND:VEVENT\n", i, e, strings.ReplaceAll(e, "|", "\n"))
+	}
+	return "BEGIN:VCALENDAR\nVERSION:2.0\n" + b.String() + "END:VCALENDAR\n"
+}
+
+func buildVCards(cards ...string) string {
+	var b strings.Builder
+	for _, c := range cards {
+		fmt.Fprintf(&b, "BEGIN:VCARD\nVERSION:3.0\nFN:%s\nEND:VCARD\n", strings.ReplaceAll(c, "|", "\n"))
+	}
+	return b.String()
+}
+
+func (b *testBrowser) importOrganizerFile(file string) string {
+	body, _ := b.upload("/import", "export", "export", file)
+	return body
+}
+
+var weekEventPattern = regexp.MustCompile(`datetime="\d+-\d+-(\d+)"|class="time">([^<]*)</span><span class="what"><bdi>([^<]*)`)
+
+// parseWeekEvents lists what a page shows as "day time title".
+func parseWeekEvents(body string) (list []string) {
+	day := ""
+	for _, m := range weekEventPattern.FindAllStringSubmatch(body, -1) {
+		if m[1] != "" {
+			day = m[1]
+		} else {
+			list = append(list, day+" "+m[2]+" "+m[3])
+		}
+	}
+	return list
+}
+
+func TestCalendar_ShowsEachEventOnItsDays(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	b.importOrganizerFile(buildICalendar(
+		"Choir|DTSTART:20260303T190000|DTEND:20260303T203000|RRULE:FREQ=WEEKLY",
+		"Visit|DTSTART;VALUE=DATE:20260322|DTEND;VALUE=DATE:20260325",
+		"Ferry|DTSTART:20260326T220000|DTEND:20260328T063000",
+		"Late film|DTSTART:20260325T220000|DTEND:20260326T000000",
+		"Clocks|DTSTART:20260329T000000",
+		"Too late|DTSTART:20260330T000000",
+	))
+	b.cookies["redhen_zone"] = "Europe/Berlin" // whose Sunday has 23 hours
+	body, _ := b.get("/calendar?day=2026-03-29")
+	want := []string{
+		"23 All day Visit", "24 All day Visit", "24 19:00–20:30 Choir", "25 22:00–00:00 Late film",
+		"26 from 22:00 Ferry", "27 All day Ferry", "28 until 06:30 Ferry", "29 00:00 Clocks",
+	}
+	if diff := cmp.Diff(want, parseWeekEvents(body)); diff != "" {
+		t.Error(diff)
+	}
+	assertContains(t, body, "23 to 29 March", "22 Mar to 24 Mar", "?day=2026-03-16", "?day=2026-03-30", `fill="#B5402A"`)
+	file, _ := b.get(html.UnescapeString(textBetween(textBetween(body, "In the calendar", "</p>"), `href="`, `"`)))
+	assertContains(t, file, "SUMMARY:Visit", "Where is this file?")
+	for _, day := range []string{"", "nonsense", "0000-01-01"} {
+		body, _ = b.get("/calendar?day=" + day)
+		assertContains(t, body, `<li aria-current="date"`, `datetime="`+w.now().In(mustLoadLocation(t, "Europe/Berlin")).Format(time.DateOnly))
+	}
+}
+
+func mustLoadLocation(t *testing.T, name string) *time.Location {
+	t.Helper()
+	loc, err := time.LoadLocation(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return loc
+}
+
+func TestCalendar_UsesBrowserTimeZone(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.now = func() time.Time { return time.Now().In(mustLoadLocation(t, "Europe/London")) }
+	b.importOrganizerFile(buildICalendar("Call|DTSTART:20260906T020000Z"))
+	for cookie, want := range map[string]string{
+		"": "06 03:00 Call", "../../etc/passwd": "06 03:00 Call", "America/New_York": "05 22:00 Call",
+		"America/Santiago": "05 22:00 Call", // whose Sunday has no midnight
+	} {
+		b.cookies["redhen_zone"] = cookie
+		body, _ := b.get("/calendar?day=2026-09-06")
+		if got := parseWeekEvents(body); len(got) != 1 || got[0] != want || strings.Count(body, `datetime="2026-09-06"`) != 1 {
+			t.Errorf("%q: %q, want %q", cookie, got, want)
+		}
+	}
+}
+
+func TestOrganizerPages_ViewingCreatesNoFolders(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	for path, want := range map[string]string{"/calendar": "No appointments yet.", "/contacts": "No contacts yet.", "/import": "Where do I get the file?"} {
+		body, _ := b.get(path)
+		assertContains(t, body, want)
+	}
+	body, _ := b.get("/files")
+	assertContains(t, body, "Nothing is here yet", `href="/calendar"`, `href="/contacts"`)
+}
+
+func TestContacts_SortSearchAndLink(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	b.importOrganizerFile(buildVCards("Zoe", "Jürgen Müller|TEL;TYPE=CELL:+49 (0)170 123-456|TEL;TYPE=FAX:030 999|EMAIL:j@example.org|BDAY:--02-29", "Änne|ORG:Bakery"))
+	body, _ := b.get("/contacts")
+	if a, j, z := strings.Index(body, "Änne"), strings.Index(body, "Jürgen"), strings.Index(body, "Zoe"); a < 0 || a > j || j > z {
+		t.Errorf("their order: %d, %d, %d", a, j, z)
+	}
+	assertContains(t, html.UnescapeString(body), `href="tel:+49170123456"`, `href="mailto:j@example.org"`, "29 February")
+	for query, want := range map[string]string{"muller": "Jürgen", "0170+1234": "Jürgen", "bakery": "Änne", "nobody": "Nobody is found"} {
+		body, _ = b.get("/contacts?q=" + query)
+		if assertContains(t, body, want); strings.Contains(body, "Zoe") {
+			t.Errorf("%s finds Zoe", query)
+		}
+	}
+}
+
+func TestOrganizerPages_EscapeImportedText(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	const bad = `<script>"x`
+	imported := b.importOrganizerFile(buildICalendar(bad+"|DTSTART:20260303T190000|LOCATION:"+bad+"|DESCRIPTION:"+bad, bad+"|DTSTART:never") +
+		buildVCards(bad+"|TEL:javascript:alert(1)|TEL:*21*0900#|EMAIL:a@example.org?bcc=b@example.org"))
+	week, _ := b.get("/calendar?day=2026-03-03")
+	contacts, _ := b.get("/contacts")
+	for _, body := range []string{imported, week, contacts} {
+		assertContains(t, body, "&lt;script&gt;")
+		for _, never := range []string{"<script>", `href="javascript`, `href="tel:`, `href="mailto:a@example.org?`} {
+			if strings.Contains(body, never) {
+				t.Errorf("a page has %s", never)
+			}
+		}
+	}
+}
+
+func TestContacts_Paginate(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	var cards []string
+	for i := range 260 {
+		cards = append(cards, fmt.Sprintf("%c person %d", 'A'+i/10, i))
+	}
+	assertContains(t, b.importOrganizerFile(buildVCards(cards...)), "260 contacts are here.")
+	seen := 0
+	for next := "/contacts"; next != ""; {
+		body, _ := b.get(next)
+		assertContains(t, body, `href="/contacts?from=250">Z<`)
+		seen += strings.Count(body, " person ")
+		next = textBetween(body, `rel="next" href="`, `"`)
+	}
+	if seen != len(cards) {
+		t.Errorf("%d are on the pages", seen)
+	}
+	for _, from := range []string{"-5", "99999", "x"} {
+		if body, code := b.get("/contacts?from=" + from); code != http.StatusOK || !strings.Contains(body, " person ") {
+			t.Errorf("from %s: %d", from, code)
+		}
+	}
+}
+
+func TestOrganizerImport_ReportsResult(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	const choir = "Choir|DTSTART:20260303T190000"
+	assertContains(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "One appointment is here.", "One could not be read", "Dentist", "Its date")
+	assertContains(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 appointments are here.", "One is new.", "One was here already.")
+	for file, want := range map[string]string{"Name,Phone\nClara,123\n": "It is a table", "\x89PNG\x00": "neither a calendar nor contacts", "PK\x03\x04 cut": "cannot be unpacked"} {
+		assertContains(t, b.importOrganizerFile(file), want, "Save it once more")
+	}
+	body, _ := b.upload("/import", "export")
+	assertContains(t, body, "Please choose a file first.")
+}
+
+func TestOrganizerImport_KeepsCalendarsOfGoogleZipSeparate(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	var file bytes.Buffer
+	z := zip.NewWriter(&file)
+	for _, name := range []string{"Family", "Garden"} {
+		f, _ := z.Create(name + ".ics")
+		io.WriteString(f, strings.Replace(buildICalendar(name+" day|DTSTART:20260303T190000"), "VERSION", "X-WR-CALNAME:"+name+"\nVERSION", 1))
+	}
+	z.Close()
+	assertContains(t, b.importOrganizerFile(file.String()), "They are in “Family” and “Garden”.")
+	b.uploadFields = []string{"calendar", "Garden"}
+	b.importOrganizerFile(buildICalendar("Weeding|DTSTART:20260304T090000"))
+	body, _ := b.get("/calendar?day=2026-03-03")
+	assertContains(t, textBetween(body, "Weeding", "</details>"), "In the calendar “Garden”.")
+}

@@ -1,0 +1,287 @@
+package web
+
+import (
+	"net/http/httptest"
+	"net/netip"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+	"redhen/provision/roster"
+	"redhen/provision/wire"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+var invitationLinkPattern = regexp.MustCompile(`http://[^<"\s]+/welcome/[a-z0-9]+`)
+
+func TestInviteUser_CreatesAccount(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := b.post("/invite/person", "person", "")
+	assertContains(t, body, "Please write a name.")
+	body, _ = b.post("/invite/person", "person", "Granny Mo")
+	link := invitationLinkPattern.FindString(body)
+	if link == "" {
+		t.Fatalf("no link: %s", body)
+	}
+	assertContains(t, body, "An invitation for Granny Mo", "<svg")
+	granny := w.newBrowser()
+	path := link[strings.Index(link, "/welcome"):]
+	body, _ = granny.get(path)
+	assertContains(t, body, "Ada Brown invites you.", `value="granny.mo"`, "could read what is stored")
+	body, _ = granny.post(path, "person", "Granny Mo", "login", "ada", "password", testPassword)
+	assertContains(t, body, "That name is taken.")
+	body, _ = granny.post(path, "person", "Granny Mo", "login", "granny", "password", testPassword)
+	assertContains(t, body, "You log in as “granny”.")
+	body, _ = w.newBrowser().get(path)
+	assertContains(t, body, "This invitation does not hold any more.")
+	body, _ = b.get("/circle")
+	assertContains(t, body, "Granny Mo", "invited by Ada Brown", "keeps Mabel", "Mill Lane")
+	body, _ = granny.get("/invite/person")
+	assertContains(t, body, "Ask somebody who keeps a box.")
+	body, _ = granny.post("/invite/box")
+	assertContains(t, body, "Ask somebody who keeps a box.")
+}
+
+// A box that asks to join is said to belong to whoever keeps it by the name that friends
+// know: that of the circle, where the password was right, or the one that they gave.
+func TestJoinRequest_ShowsKeeperName(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	ben, err := w.Account("ben")
+	if err != nil {
+		t.Fatal(err)
+	}
+	record := func(fullName string) []byte {
+		bytes, err := wire.Marshal(circlestate.Account{ID: ident.NewAccountID(), Name: "dora", FullName: fullName})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return bytes
+	}
+	for _, c := range []struct {
+		app   pair.Application
+		known bool
+		want  string
+	}{
+		{pair.Application{KeeperName: "ben", Keeper: ben.ID}, true, "belongs to Ben Carter."},
+		{pair.Application{KeeperName: "ben", Keeper: ben.ID}, false, "belongs to ben."},
+		{pair.Application{KeeperName: "dora", Account: record("Dora Quinn")}, false, "belongs to Dora Quinn."},
+		{pair.Application{KeeperName: "dora", Account: record("")}, false, "belongs to dora."},
+		{pair.Application{KeeperName: "dora", Account: record("Dora\x00\x1b[2J")}, false, "belongs to dora."},
+		{pair.Application{KeeperName: "dora", Account: record(strings.Repeat("Dora ", 2000))}, false, "belongs to dora."},
+		{pair.Application{KeeperName: "dora", Account: []byte("nonsense")}, false, "belongs to dora."},
+	} {
+		c.app.BoxName, c.app.HouseName = "Quentin", "Quay Cottage"
+		w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(), ExistingKeeper: c.known, Application: c.app}}
+		body, _ := b.get("/invite/box")
+		assertContains(t, body, "It stands at Quay Cottage and "+c.want)
+	}
+}
+
+func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := b.post("/invite/box")
+	assertContains(t, body, "http://redhen.local/p#", "<svg", "Waiting for your friend’s box to call", "It holds until")
+	shown := b.path
+	linkPage, _ := w.newLoggedInBrowser("ada").post("/invite/box", "friend", "home")
+	assertContains(t, linkPage, "Ada Brown invites you to Riverside.", "http://redhen.local/p?at=Mill&#43;Lane&amp;by=Ada&#43;Brown&amp;circle=Riverside#", `href="sms:?&amp;body=Ada%20Brown`, "It holds until")
+	if strings.Contains(linkPage, "<svg viewBox") {
+		t.Error("a line has a code, too")
+	}
+	other := w.newBrowser()
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	other.post("/login", "login", "ben", "password", testPassword)
+	if body, _ := other.get(shown); strings.Contains(body, "redhen.local/p#") {
+		t.Error("somebody else sees the ticket")
+	}
+	waiting := pair.PendingJoin{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(),
+		Application: pair.Application{BoxName: "Quentin", HouseName: "Quay Cottage", KeeperName: "dora"}}
+	w.inviter.pending = []pair.PendingJoin{waiting}
+	body, _ = b.get(shown)
+	assertContains(t, body, "Quentin asks to join", "Quay Cottage", "bicycle", "Yes, that is my friend")
+	assertContains(t, body, "It stands at Quay Cottage and belongs to dora.")
+	body, _ = b.get("/")
+	assertContains(t, body, "A box asks to join.")
+	body, _ = b.post("/invite/box/answer", "which", string(testBoxKey(8).BoxID()), "say", "yes")
+	assertContains(t, body, "That box waits no more.")
+	body, _ = b.post("/invite/box/answer", "which", string(waiting.Box), "say", "yes")
+	assertContains(t, body, "Quentin is in.")
+	w.inviter.pending = []pair.PendingJoin{waiting}
+	body, _ = b.post("/invite/box/answer", "which", string(waiting.Box), "say", "no")
+	assertContains(t, body, "Quentin was not let in.")
+	if got := strings.Join(w.inviter.decisions, " "); got != "yes no" {
+		t.Errorf("said %q", got)
+	}
+	if open := w.inviter.Tickets(); len(open) != 2 {
+		t.Fatalf("%d tickets", len(open))
+	}
+	body, _ = b.post("/invite/box/revoke", "ticket", w.inviter.Tickets()[0].ID)
+	assertContains(t, body, "The invite is taken back.")
+	if w.inviter.Tickets()[0].State != pair.TicketRevoked {
+		t.Error("the ticket is open still")
+	}
+}
+
+func TestAppPassword_CreateAndRevoke(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := b.post("/me/devices", "device", "")
+	assertContains(t, body, "Please write what it is for.")
+	body, _ = b.post("/me/devices", "device", "laptop")
+	assertContains(t, body, "http://192.168.1.20/dav/ada/", "hen-", "Map network drive", "not your own", "FileSizeLimitInBytes")
+	acc, err := w.Account("ada")
+	if err != nil || len(acc.AppPasswords) != 1 {
+		t.Fatalf("%+v, %v", acc, err)
+	}
+	body, _ = b.get("/me")
+	assertContains(t, body, "laptop", "Shut out")
+	body, _ = b.post("/me/devices/remove", "which", acc.AppPasswords[0].ID)
+	assertContains(t, body, "is shut out")
+	if body, _ = b.get("/me/devices/anything"); !strings.Contains(body, "shown only once") {
+		t.Error("a password of nothing")
+	}
+}
+
+func TestChangePassword_EndsOtherSessions(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	elsewhere := w.newLoggedInBrowser("ada")
+	body, _ := b.post("/me/password", "old-password", "wrong", "password", "four black hens")
+	assertContains(t, body, "That is not your password.")
+	body, _ = b.post("/me/password", "old-password", testPassword, "password", "hen")
+	assertContains(t, body, "easy to guess")
+	body, _ = b.post("/me/password", "old-password", testPassword, "password", "four black hens")
+	assertContains(t, body, "Your password is changed.")
+	if res := elsewhere.do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == 200 {
+		t.Error("the other session goes on")
+	}
+}
+
+func TestDeclareLost_RemovesBox(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	body, _ := b.get("/circle")
+	assertContains(t, body, "/circle/gone?box=Olive")
+	if strings.Contains(body, "box=Mabel") {
+		t.Error("this box can be said to be gone")
+	}
+	body, _ = b.get("/circle/gone?box=Olive")
+	assertContains(t, body, "Is Olive gone for good?", "is in reach just now: it is not gone", "Mabel", "Your word is enough.")
+	w.offlineBoxes[testBoxKey(2).BoxID()] = true
+	body, _ = b.get("/circle/gone?box=Olive")
+	assertContains(t, body, "Olive at Oak Street has not been in reach since", "What was written at Oak Street alone since then is gone")
+	body, _ = b.post("/circle/gone", "box", "Olive", "confirm", "Oak Lane", "password", testPassword)
+	assertContains(t, body, "That is not the name of the house where that box stands.")
+	body, _ = b.post("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong")
+	assertContains(t, body, "That is not your password.")
+	body, _ = b.post("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", testPassword)
+	assertContains(t, body, "Olive is out of the circle.")
+	if w.Roster().IsActive(testBoxKey(2).BoxID()) {
+		t.Error("it is a member still")
+	}
+	if b.get("/circle/gone?box=Mabel"); b.path != "/circle" {
+		t.Errorf("this box: at %s", b.path)
+	}
+}
+
+// TestDeclareStolen_MarksActiveOrLostBox: the page says what a thief can do before and after, and a box that is in
+// reach, or gone already, may turn out to be stolen.
+func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	body, _ := b.get("/circle/gone?box=Olive")
+	assertContains(t, body, "What happened to it?", "say so even while it is in reach", "Whoever has it can read the files on it", "App passwords that were made there stop working")
+	body, _ = b.post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", "wrong")
+	assertContains(t, body, "That is not your password.", `value="stolen" aria-describedby="h-fate" checked`)
+	body, _ = b.post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
+	assertContains(t, body, "Olive is shut out of the circle for good.", "Olive at Oak Street was marked as stolen on", `href="/me"`)
+	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
+	b.post("/circle/gone", "box", "Hilda", "fate", "burnt", "confirm", "Hill Farm", "password", testPassword)
+	if h, _ := w.Roster().Box(testBoxKey(3).BoxID()); h.Status != roster.StatusLost {
+		t.Errorf("Hilda is %v", h.Status)
+	}
+	body, _ = b.get("/circle/gone?box=Hilda")
+	assertContains(t, body, "Was Hilda stolen?", "Hilda at Hill Farm is in the circle no more.", "Whoever has it can read the files on it")
+	b.post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
+	for _, n := range []int{2, 3} {
+		if box, _ := w.Roster().Box(testBoxKey(n).BoxID()); box.Status != roster.StatusStolen {
+			t.Errorf("%s is %v", box.Name, box.Status)
+		}
+	}
+	if b.get("/circle/gone?box=Olive"); b.path != "/circle" {
+		t.Errorf("of a stolen one, more can be said at %s", b.path)
+	}
+}
+
+// TestDeclareStolen_AfterTakeoverInTwoHouseCircle: alone the circle cannot say so; it goes on without the
+// house first, and then the keeper who is left finds the box again, and is enough.
+func TestDeclareStolen_AfterTakeoverInTwoHouseCircle(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	olive := testBoxKey(2).BoxID()
+	if body, _ := b.get("/circle"); strings.Contains(body, "No longer in the circle") {
+		t.Error("boxes are said to have left, and none has")
+	}
+	w.offlineBoxes[olive] = true
+	w.node.takeOver = w.node.commitTakeover
+	body, _ := b.post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	assertContains(t, body, "The circle goes on without Oak Street.", `href="/circle#left">Was a box stolen there?`)
+	body, _ = b.get("/circle")
+	page := "/circle/gone?box=" + string(olive)
+	assertContains(t, body, `id="left"`, "Olive, since ", `href="`+page+`"`)
+	body, _ = b.get(page)
+	assertContains(t, body, "Was Olive stolen?", "Your word is enough.", `name="box" value="`+string(olive)+`"`)
+	body, _ = b.post("/circle/gone", "box", string(olive), "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
+	assertContains(t, body, "Olive is shut out of the circle for good.")
+	if box, _ := w.Roster().Box(olive); box.Status != roster.StatusStolen {
+		t.Errorf("it is %v", box.Status)
+	}
+	if body, _ = b.get("/circle"); strings.Contains(body, page) {
+		t.Error("it is asked again")
+	}
+}
+
+// TestDeclareStolen_WithoutQuorum: a box that left is not a house to go on without.
+func TestDeclareStolen_WithoutQuorum(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
+	olive, hilda := "/circle/gone?box=Olive", "/circle/gone?box=Hilda"
+	w.offlineBoxes[testBoxKey(3).BoxID()] = true
+	w.node.takeOver = w.node.commitTakeover
+	b.post("/circle/takeover", "house1", "Hill Farm", "password", testPassword)
+	w.offlineBoxes[testBoxKey(2).BoxID()], w.node.partitioned = true, true
+	w.node.statusesFunc = func() []raftnode.Status {
+		list := w.simulatedStatuses()
+		for i := range list[0].Shards {
+			list[0].Shards[i].IsLeader, list[0].Shards[i].Partitioned = false, true
+		}
+		return list
+	}
+	if b.get(olive); b.path != "/circle/takeover" {
+		t.Errorf("of a house that is dark: at %s", b.path)
+	}
+	body, _ := b.get(hilda)
+	assertContains(t, body, "Was Hilda stolen?")
+	body, _ = b.post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
+	assertContains(t, body, "Too few houses are in reach to decide that just now.")
+}
+
+// TestJoinPage_ListsUnclaimedBoxesWhenClaimed: it offers the new boxes on its network, and so does the
+// page of whoever invites; nobody else's addresses are offered.
+func TestJoinPage_ListsUnclaimedBoxesWhenClaimed(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := w.newBrowser().get("/p")
+	assertContains(t, body, "It belongs to Riverside, at Mill Lane.", "No new box is to be seen", "Look again")
+	w.unclaimedBoxes = []netip.Addr{netip.MustParseAddr("192.168.1.41"), netip.MustParseAddr("203.0.113.9")}
+	body, _ = w.newBrowser().get("/p")
+	assertContains(t, body, "<h1>Is the invite for this box?</h1>", `href="http://192.168.1.41/p" data-ticket`, "paste the line")
+	if strings.Contains(body, "203.0.113.9") {
+		t.Error("somebody far is offered")
+	}
+	body, _ = b.post("/invite/box")
+	assertContains(t, body, "Is it here already?", `href="http://192.168.1.41/p#`)
+	if ticket := textBetween(body, `href="http://192.168.1.41/p#`, `"`); len(ticket) < 38 {
+		t.Errorf("%q has no invite", ticket)
+	}
+}

@@ -1,0 +1,104 @@
+package web
+
+import (
+	"html/template"
+	"slices"
+
+	"redhen/appliance/frontend/web/diagram"
+	"redhen/appliance/health/status"
+)
+
+// circleStatusPanel is the part of the circle's page that answers "is everything safe?".
+type circleStatusPanel struct {
+	status.Report
+	Summary          status.Summary // about the files of whoever looks
+	Diagram          template.HTML
+	HasIndirectHouse bool // some house is not reached directly
+	ActionCards      []actionCard
+	ShownFaults      []status.Fault
+	Days             []eventLogDay
+}
+
+// eventLogDay are the lines of one day.
+type eventLogDay struct {
+	Day   string
+	Lines []status.EventLine
+}
+
+const maxEventLogLines = 30
+
+// statusReport is how the circle is, false when it could not be asked.
+func (q *request) statusReport() (status.Report, bool) {
+	r, err := q.cfg.Status.Report(q.R.Context())
+	if err != nil {
+		q.cfg.Logger.Warn("report", "err", err)
+	}
+	return r, err == nil
+}
+
+// loadCircleStatus is nil when the circle could not be asked.
+func (q *request) loadCircleStatus() *circleStatusPanel {
+	r, ok := q.statusReport()
+	if !ok {
+		return nil
+	}
+	s := &circleStatusPanel{Report: r, Summary: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()), Diagram: diagram.RenderCircle(r, q.Translator), Days: q.recentEventsByDay(r)}
+	s.ActionCards, s.ShownFaults = q.cardsAndFaults(r)
+	seen := map[string]bool{}                                                                     // albums that are kept alike have one line
+	s.Spaces = slices.DeleteFunc(slices.Clone(s.Spaces), func(sp status.Space) (duplicate bool) { // the report is everybody's
+		duplicate, seen[sp.Description] = seen[sp.Description], true
+		return duplicate
+	})
+	slices.SortStableFunc(s.Spaces, func(a, b status.Space) int { return q.spaceSortKey(a) - q.spaceSortKey(b) })
+	s.HasIndirectHouse = slices.ContainsFunc(r.Houses, func(h status.House) bool {
+		return h.Connection.Kind == status.ConnRelayed || h.Connection.Kind == status.ConnOffline
+	})
+	return s
+}
+
+// spaceSortKey puts one's own files first and the circle's records last.
+func (q *request) spaceSortKey(s status.Space) int {
+	switch s.Name {
+	case q.User.LoginName:
+		return 0
+	case "":
+		return 2
+	}
+	return 1
+}
+
+func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
+	lines, err := q.cfg.Status.EventLogFor(q.User.Account, q.Translator, maxEventLogLines)
+	if err != nil {
+		q.cfg.Logger.Warn("diary", "err", err)
+	}
+	for _, l := range lines {
+		if n := len(days); n == 0 || days[n-1].Day != l.Day {
+			days = append(days, eventLogDay{Day: l.Day})
+		}
+		l.DataLoss = status.QualifyNoLossClaim(q.Translator, r.Faults, l.DataLoss)
+		last := &days[len(days)-1]
+		last.Lines = append(last.Lines, l)
+	}
+	return days
+}
+
+// describeConnection says in words what the drawing shows of a box.
+func (q *request) describeConnection(row *boxRow, r status.Report) {
+	for _, house := range r.Houses {
+		i := slices.IndexFunc(house.Boxes, func(b status.Box) bool { return b.ID == row.ID })
+		if i < 0 {
+			continue
+		}
+		b := house.Boxes[i]
+		row.ConnectionText, row.Offline = b.Connection.Description, b.Connection.Kind == status.ConnOffline
+		if i == 0 && (house.Diagnosis.Action != "" || house.Connection.Kind == status.ConnRelayed) {
+			row.Why, row.Do = house.Diagnosis.Reason, house.Diagnosis.Action
+		}
+		if b.HasUsage() {
+			row.StorageUsage = q.Translator.FormatBytes(b.UsedBytes)
+		} else if !b.Known && !b.LastSeen.IsZero() {
+			row.LastSeen = q.FormatTime(b.LastSeen)
+		}
+	}
+}

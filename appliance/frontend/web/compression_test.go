@@ -1,0 +1,41 @@
+package web
+
+import (
+	"compress/gzip"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+// getAsset asks for a stylesheet or a script with some codings.
+func (b *testBrowser) getAsset(path, acceptEncoding string) *http.Response {
+	r := httptest.NewRequest("GET", path, nil)
+	r.Header.Set("Accept-Encoding", acceptEncoding)
+	return b.do(r)
+}
+
+// compressedSize is how many bytes of it go over the line to a browser.
+func (b *testBrowser) compressedSize(path string) int {
+	return len(b.readBody(b.getAsset(path, "gzip, deflate")))
+}
+
+func TestStaticAssets_GzippedWhenAccepted(t *testing.T) {
+	b := newTestEnv(t).newBrowser()
+	for _, path := range b.env.server.renderer.AssetURLs() {
+		plain, res := b.readBody(b.getAsset(path, "gzip;q=0")), b.getAsset(path, "deflate, gzip")
+		if compressed := res.Header.Get("Content-Encoding") == "gzip"; compressed == strings.HasSuffix(path, ".png") {
+			t.Fatalf("%s: packed is %v", path, compressed)
+		} else if !compressed {
+			continue
+		}
+		r, err := gzip.NewReader(res.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := io.ReadAll(r); err != nil || string(got) != plain {
+			t.Errorf("%s is another when it is unpacked: %v", path, err)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package web
+
+import (
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/page"
+)
+
+// deviceLoginTTL is how long the code for one more phone holds: long enough to type an address, and
+// for houses whose clocks differ.
+const deviceLoginTTL = 10 * time.Minute
+
+// handleIssueDeviceCode makes a code by which this person logs in on one more phone or computer.
+func (q *request) handleIssueDeviceCode() error {
+	code, err := q.cfg.Sessions.IssueCode(account.PurposeLogin, q.User.Account, q.User.Account, deviceLoginTTL)
+	if err != nil {
+		return err
+	}
+	link, err := q.newLinkHandout(q.User.LoginName, loginCodePath(account.PurposeLogin, code), "another.letter", deviceLoginTTL)
+	if err != nil {
+		return err
+	}
+	q.Redirect("/me/another/" + q.Flashes.Put(q.User.Account, link, deviceLoginTTL))
+	return nil
+}
+
+func (q *request) handleDeviceCodePage() error {
+	link, ok := page.GetFlash[linkHandout](q.Flashes, q.User.Account, q.R.PathValue("id"))
+	if !ok {
+		q.Redirect("/me")
+		return nil
+	}
+	return q.Render("another", page.Page{Title: q.Translate("another.title"), ActiveTab: "me", Body: link})
+}
+
+// codeLoginBody asks before somebody is logged in: a link alone does nothing.
+type codeLoginBody struct {
+	page.BoxNames
+	Code, Name  string
+	CurrentUser string // who is logged in here, and then no more
+}
+
+func (q *request) handleCodeLoginPage() error {
+	c, ok, err := q.validateLoginCode(account.PurposeLogin)
+	if !ok {
+		return err
+	}
+	if q.User.Account == c.Account.ID {
+		q.Redirect("/")
+		return nil
+	}
+	return q.Render("enter", page.Page{Title: q.Translate("enter.title"), Body: codeLoginBody{
+		q.LocalBoxNames(), q.R.PathValue("code"), page.FullName(c.Account), q.otherLoggedInUser(c.Account.ID)}})
+}
+
+func (q *request) handleCodeLogin() error {
+	c, ok, err := q.validateLoginCode(account.PurposeLogin)
+	if !ok {
+		return err
+	}
+	if q.User.Account != c.Account.ID {
+		token, _, err := q.cfg.Sessions.LoginByCode(q.R.PathValue("code"))
+		if err != nil {
+			return q.renderCodeError(c, err)
+		}
+		q.setSessionCookie(q.Request, token)
+	}
+	q.Redirect("/")
+	return nil
+}

@@ -1,0 +1,225 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/system/firstboot"
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+	"redhen/provision/roster"
+	"redhen/provision/seed"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// fakeFirstBoot is a Start of the test.
+type fakeFirstBoot struct {
+	state        firstboot.State
+	giftReceived bool
+	newPassword  string
+}
+
+func (c *fakeFirstBoot) State() firstboot.State       { return c.state }
+func (c *fakeFirstBoot) Changed() <-chan struct{}     { return nil }
+func (c *fakeFirstBoot) ClearClaimCode()              { c.giftReceived = true }
+func (c *fakeFirstBoot) KeeperLogin() (string, error) { return "ada", nil }
+func (c *fakeFirstBoot) ResetKeeperPassword(_ context.Context, password string) error {
+	c.newPassword, c.state.Stage = password, firstboot.StageIdle
+	return nil
+}
+
+// newEnvWithSDCard is a box that was started from a card.
+func newEnvWithSDCard(t *testing.T, state firstboot.State) (*testEnv, *fakeFirstBoot) {
+	t.Helper()
+	w, c := newTestEnv(t), &fakeFirstBoot{state: state}
+	w.server.cfg.FirstBoot = c
+	w.server.cfg.CodeGuard = NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return code == "ABCD-2345" })
+	return w, c
+}
+
+func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
+	w, c := newEnvWithSDCard(t, firstboot.State{
+		Stage: firstboot.StageAwaitingApproval, EnglishMessage: "The box has found oak.", VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}},
+		Problems:    []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeWrongType, Field: "<b>this</b>"}}},
+		PresetNames: firstboot.PresetNames{Circle: "Hens", House: "Mill Lane", Box: "mill", Keeper: "ada"},
+	})
+	b := w.newBrowser()
+	body, _ := b.get("/")
+	assertContains(t, body, "set up by its card", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: this has the wrong kind of value", "Begin a circle of my own", "Look again")
+	body, _ = b.get("/claim")
+	assertContains(t, body, `value="Hens"`, `value="Mill Lane"`, `value="ada"`)
+	body, _ = b.get("/p")
+	assertContains(t, body, `value="Mill Lane"`, `value="mill"`)
+	c.state = firstboot.State{}
+	body, _ = b.get("/")
+	assertContains(t, body, "belongs to nobody yet")
+	if strings.Contains(body, "refresh") {
+		t.Error("looks again though nothing happens")
+	}
+	for _, path := range []string{"/reset", "/receive"} {
+		if body, _ = b.get(path); strings.Contains(body, "Code of the box") {
+			t.Errorf("%s asks for a code", path)
+		}
+	}
+}
+
+// Rule: whoever has a gift in hand reads what it waits for, and loses it by no press of a button;
+// one that no code opens is offered to nobody.
+func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
+	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingApproval, IsGift: true, HasClaimCode: true, VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}}})
+	b := w.newBrowser()
+	body, _ := b.get("/")
+	assertContains(t, body, "This box is a present for you.", "Your friend says yes, once", "bicycle", "Your code is on the paper", "Look again")
+	for _, other := range []string{"Begin a circle of my own", "A friend invited me", `href="/claim"`} {
+		if strings.Contains(body, other) {
+			t.Errorf("offers %s", other)
+		}
+	}
+	form := []string{"circle", "Hens", "house", "Mill Lane", "person", "Gil", "login", "gil", "password", testPassword, "code", "ABCD-2345"}
+	for _, try := range []func(){func() { b.get("/claim") }, func() { b.post("/claim", form...) }} {
+		if try(); b.path != "/" || w.IsClaimed() {
+			t.Errorf("the gift is gone: %s", b.path)
+		}
+	}
+	body, _ = b.get("/claim?instead=yes") // the friend is gone for good
+	assertContains(t, body, `name="instead" value="yes"`)
+	c.state = firstboot.State{Stage: firstboot.StageRefused, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
+	body, _ = b.get("/")
+	assertContains(t, body, "The invite is too old. Ask whoever gave you the box", "Begin a circle of my own")
+	c.state = firstboot.State{IsGift: true, Problems: []firstboot.Problem{{SeedProblem: seed.Problem{File: "redhen.toml", Line: 3, Code: seed.CodeInvalidTicket}}}}
+	body, _ = b.get("/")
+	assertContains(t, body, "Its memory card is not right", "redhen.toml, line 3")
+	if strings.Contains(body, "/claim") {
+		t.Error("a gift that nobody can read is offered to whoever finds it")
+	}
+	if _, code := b.post("/claim", form...); code == http.StatusOK && w.IsClaimed() {
+		t.Error("it is claimed")
+	}
+	w.admitAsGift()
+	poll := httptest.NewRequest("GET", "/live/start", nil)
+	poll.Header.Set("Accept", "text/html")
+	if res := b.do(poll); res.StatusCode != http.StatusSeeOther {
+		t.Errorf("the page does not go on when the friend has said yes: %d", res.StatusCode)
+	}
+}
+
+// admitAsGift makes the box a gift of zoe's, at Oak Street.
+func (w *testEnv) admitAsGift() {
+	w.t.Helper()
+	giver := testBoxKey(2)
+	hasher := account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})
+	zoe, err := hasher.NewKeeperAccount(context.Background(), "zoe", "Zoe", testPassword)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	found := roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Riverside", Box: giver.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street",
+		Keeper: zoe.ID, KeeperKey: zoe.KeeperKey, Time: 1, Nonce: roster.NewNonce(),
+	}, giver)
+	r, err := roster.Replay([]roster.Change{found})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	admit := roster.NewAdmit(roster.AdmitBody{
+		Circle: r.Circle(), Inviter: giver.BoxID(), Box: w.key.BoxID(), BoxName: "Mabel", House: ident.NewHouseID(), HouseName: "Mill Lane",
+		Keeper: zoe.ID, KeeperKey: zoe.KeeperKey, Time: 2, Gift: true,
+	}, giver, w.key)
+	for i, c := range []circlestate.Command{{CreateCircle: &circlestate.CreateCircle{Change: found, Account: zoe}}, {AdmitBox: &circlestate.AdmitBox{Change: admit}}} {
+		c.ID, c.Proposer, c.Time = [16]byte{byte(i + 1)}, giver.BoxID(), int64(i+1)
+		w.node.appliedIndex++
+		if out, err := w.node.machine.Apply(w.node.state, w.node.appliedIndex, c); err != nil || out.Code != circlestate.Done {
+			w.t.Fatalf("%q, %v", out.Code, err)
+		}
+	}
+}
+
+func TestReceiveGift_RequiresCode(t *testing.T) {
+	w, c := newEnvWithSDCard(t, firstboot.State{PresetNames: firstboot.PresetNames{Keeper: "gil"}})
+	w.admitAsGift()
+	b := w.newBrowser()
+	body, _ := b.get("/")
+	assertContains(t, body, "This box is yours now.", "The box stands at Mill Lane and belongs to the circle Riverside.", "It is on the paper", `value="gil"`, `value="Gil"`)
+	if strings.Contains(body, "unplug the box") {
+		t.Error("whoever plugs it in again is told to need no code: this box always asks for it")
+	}
+	body, code := b.post("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword)
+	assertContains(t, body, "That is not the code of this box.")
+	if code != http.StatusUnprocessableEntity || c.giftReceived || !w.IsUnclaimedGift() {
+		t.Errorf("taken without the code: %d", code)
+	}
+	body, _ = b.post("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short")
+	assertContains(t, body, "easy to guess")
+	body, _ = b.post("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
+	assertContains(t, body, "logs in as zoe already, with another password")
+	body, code = b.post("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
+	if code != http.StatusOK || !c.giftReceived || w.IsUnclaimedGift() {
+		t.Fatalf("%d: %s", code, body)
+	}
+	assertContains(t, body, "You log in as “gil”.")
+	me, _ := w.Roster().Box(w.key.BoxID())
+	if gil, err := w.Account("gil"); err != nil || me.Keeper != gil.ID || gil.InvitedBy == "" {
+		t.Errorf("kept by %v, %v", me.Keeper, err)
+	}
+	body, _ = w.newBrowser().get("/receive")
+	assertContains(t, body, "This box is taken.")
+	body, _ = w.newBrowser().post("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword)
+	assertContains(t, body, "This box is taken.")
+}
+
+// The code of a gift is guessed as slowly as any other.
+func TestReceiveGift_ThrottlesWrongCodes(t *testing.T) {
+	w, _ := newEnvWithSDCard(t, firstboot.State{})
+	w.admitAsGift()
+	b := w.newBrowser()
+	var body string
+	for range 7 {
+		body, _ = b.post("/receive", "code", "AAAA-AAAA", "person", "Gil", "login", "gil", "password", testPassword)
+	}
+	assertContains(t, body, "That was tried too often.")
+}
+
+func TestKeeperReset_RequiresBoxCode(t *testing.T) {
+	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingNewPassword, EnglishMessage: "The card asks for a new password."})
+	w.createCircle()
+	b := w.newBrowser()
+	body, _ := b.get("/login")
+	assertContains(t, body, `href="/reset"`)
+	body, _ = b.get("/reset")
+	assertContains(t, body, "A new password", "for ada")
+	body, _ = b.post("/reset", "code", "nonsense", "new-password", "five white hens")
+	assertContains(t, body, "That is not the code of this box.")
+	body, _ = b.post("/reset", "code", "ABCD-2345", "new-password", "short")
+	assertContains(t, body, "easy to guess")
+	if c.newPassword != "" {
+		t.Fatalf("set to %q", c.newPassword)
+	}
+	b.post("/reset", "code", "ABCD-2345", "new-password", "five white hens")
+	if c.newPassword != "five white hens" || b.path != "/login" {
+		t.Errorf("set to %q, at %s", c.newPassword, b.path)
+	}
+	body, _ = b.post("/reset", "code", "ABCD-2345", "new-password", "six black hens")
+	if c.newPassword != "five white hens" {
+		t.Errorf("set again: %s", body)
+	}
+}
+
+func TestClaimPolicy_AcceptsAltCode(t *testing.T) {
+	now := time.Now()
+	r := NewClaimPolicy("12345678", 0, func() time.Time { return now }).WithAltCode(func(code string) bool { return code == "card" })
+	near := netip.MustParseAddr("192.168.1.5")
+	for code, want := range map[string]error{"12345678": nil, "card": nil, "": page.ErrWrongClaimCode, "other": page.ErrWrongClaimCode} {
+		if err := r.Check(near, code); err != want {
+			t.Errorf("%q: %v, want %v", code, err, want)
+		}
+	}
+	if err := NewClaimPolicy("", 0, nil).Check(near, ""); err != page.ErrClaimWindowClosed {
+		t.Errorf("without any code: %v", err)
+	}
+}

@@ -1,0 +1,90 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/public/domain"
+)
+
+// fakeFreeDomainProvider gives a free name to whoever reads "12H45" in its picture.
+type fakeFreeDomainProvider struct {
+	offline            bool
+	pendingRequest     *domain.PendingSignup
+	enteredCredentials string
+}
+
+func (g *fakeFreeDomainProvider) NewCaptcha(context.Context) (domain.Captcha, error) {
+	if g.offline {
+		return domain.Captcha{}, &domain.SettingError{}
+	}
+	return domain.Captcha{ID: "p1", PNG: []byte("\x89PNG\r\n\x1a\n")}, nil
+}
+
+func (g *fakeFreeDomainProvider) StartSignup(_ context.Context, f domain.SignupRequest) error {
+	if f.CaptchaID != "p1" || f.CaptchaSolution != "12H45" {
+		return &domain.SettingError{}
+	}
+	g.pendingRequest = &domain.PendingSignup{Domain: f.Domain + ".dedyn.io", Email: f.Email, StartedAt: time.Now()}
+	return nil
+}
+
+func (g *fakeFreeDomainProvider) UseExistingAccount(_ context.Context, name, email, password string) error {
+	g.enteredCredentials = name + " " + email + " " + password
+	return nil
+}
+
+func (g *fakeFreeDomainProvider) PendingSignup() (w domain.PendingSignup, ok bool) {
+	if g.pendingRequest == nil {
+		return w, false
+	}
+	return *g.pendingRequest, true
+}
+
+func (g *fakeFreeDomainProvider) ClearSignup() error { g.pendingRequest = nil; return nil }
+
+// Rule: a free name asks for what a person has in mind and at hand; what was typed stays when
+// the letters were misread, and the page says what to do next.
+func TestFreeDomain_RegistersWithCaptcha(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, _ := b.get("/circle/name")
+	assertContains(t, body, `href="/circle/name?way=free"`)
+	w.freeDomain.offline = true
+	body, _ = b.get("/circle/name?way=free")
+	assertContains(t, body, "desec.io does not answer just now", "I have an account at desec.io")
+	w.freeDomain.offline = false
+	body, _ = b.get("/circle/name?way=free")
+	_, captchaPath, _ := strings.Cut(body, `img src="`)
+	captchaPath, _, _ = strings.Cut(captchaPath, `"`)
+	if pic, code := b.get(captchaPath); code != http.StatusOK || !strings.HasPrefix(pic, "\x89PNG") {
+		t.Errorf("the picture: %d %q", code, pic)
+	}
+	if _, code := w.newLoggedInBrowser("ben").get(captchaPath); code != http.StatusNotFound {
+		t.Errorf("somebody else sees it: %d", code)
+	}
+	pic := strings.TrimPrefix(captchaPath, "/circle/name/letters/")
+	body, code := b.post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H4S", "password", testPassword)
+	if assertContains(t, body, `value="hens"`, `value="anna@example.org"`); code != http.StatusUnprocessableEntity || strings.Contains(body, "12H4S") || w.freeDomain.pendingRequest != nil {
+		t.Errorf("misread letters: %d", code)
+	}
+	body, _ = b.post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
+	if assertContains(t, body, "That is not your password."); w.freeDomain.pendingRequest != nil {
+		t.Error("wished without the password")
+	}
+	body, _ = b.post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)
+	assertContains(t, body, "Now open the link in the mail to anna@example.org.", "hens.dedyn.io", `data-live="/live/name"`)
+	w.freeDomain.pendingRequest.Expired = true
+	body, _ = b.get("/circle/name")
+	assertContains(t, body, "not opened in time")
+	body, _ = b.post("/circle/name/free/end")
+	if assertContains(t, body, "The letters in the picture"); w.freeDomain.pendingRequest != nil {
+		t.Error("the wish stands")
+	}
+	b.post("/circle/name/account", "domain", "hens", "email", "a@b.c", "desec-password", "theirs", "password", testPassword)
+	if w.freeDomain.enteredCredentials != "hens a@b.c theirs" {
+		t.Errorf("entered %q", w.freeDomain.enteredCredentials)
+	}
+}

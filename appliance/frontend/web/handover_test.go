@@ -1,0 +1,62 @@
+package web
+
+import (
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle/handover"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Rule: at level 1 nothing new is stored, and the pages say whose box is in the way. A password from
+// then is set again afterwards, since nobody knows who helped.
+func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
+	w := newTestEnvWith(t, func(c *Config) {
+		w := c.Circle.(*testEnv)
+		c.Handover = handover.New(handover.Config{
+			Key: w.key, StateFile: filepath.Join(t.TempDir(), "torch"), Node: w.node, Circle: w.Circle, Accounts: c.Sessions.(*account.Authenticator), Logger: slog.New(slog.DiscardHandler),
+		})
+	})
+	w.createCircle()
+	w.admitBox(2, "Oak Street", "Otto", "ben", "Ben Carter")
+	w.admitBox(3, "Hill Top", "Hilda", "cleo", "Cleo Dale")
+	markUpdated := func(n int) {
+		w.node.appliedIndex++
+		c := circlestate.Command{ID: [16]byte{0xff, byte(n)}, Proposer: testBoxKey(n).BoxID(), SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}}
+		if out, err := w.node.machine.Apply(w.node.state, w.node.appliedIndex, c); err != nil || out.Code != circlestate.Done {
+			t.Fatal(out, err)
+		}
+	}
+	wants := func(want string) func(string, int) {
+		return func(body string, _ int) {
+			t.Helper()
+			if !strings.Contains(body, want) {
+				t.Errorf("no %q in %s", want, textBetween(body, "<main", "</main>"))
+			}
+		}
+	}
+	markUpdated(1)
+	markUpdated(3)
+	const old = "Not updated yet: Otto at Oak Street (ask Ben Carter)."
+	b := w.newLoggedInBrowser("ada")
+	wants(old)(b.get("/keepers/hand"))
+	wants(old)(b.post("/keepers/hand", "box", string(w.key.BoxID()), "taker", "ben", "password", testPassword))
+	wants(old)(b.post("/keepers/inherit", "box", string(testBoxKey(2).BoxID()), "password", testPassword))
+
+	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
+		t.Fatal(err)
+	}
+	b = w.newLoggedInBrowser("ada")
+	wants(old)(b.get("/"))
+	wants("invite one more friend")(w.newLoggedInBrowser("cleo").get("/circle/gone?box=Otto"))
+
+	markUpdated(2)
+	wants("cannot tell who helped you")(b.get("/"))
+	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
+		t.Fatal(err)
+	}
+	wants("Call one of these")(w.newLoggedInBrowser("ada").get("/"))
+}

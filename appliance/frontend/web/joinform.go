@@ -1,0 +1,169 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"mime/multipart"
+	"net/http"
+	"strings"
+	"time"
+
+	"redhen/appliance/files/budget"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/pair"
+	"redhen/provision/qr"
+	"redhen/provision/roster"
+	"redhen/provision/ticket"
+)
+
+// joinFormBody is the page on which a fresh box answers an invite: it begins with who invites, to
+// which circle, and where that is.
+type joinFormBody struct {
+	claimBody
+	From      ticket.Sender // as the line says; nobody has vouched for it
+	HasTicket bool          // the invite is filled in already
+}
+
+// Words are the fields that keep From while the form is sent.
+func (joinFormBody) Words() []string { return []string{"by", "circle", "at"} }
+
+func (q *request) handleJoinPage() error {
+	if q.cfg.Circle.IsClaimed() {
+		return q.renderAlreadyJoined()
+	}
+	_, filled, _, err := q.joinTracker.snapshot()
+	f := q.newPrefilledForm()
+	if filled != nil && err != nil {
+		f = q.NewFormWithValues(maps.Clone(filled))
+		f.Values["password"] = q.joinTracker.lastPasswordFor(q.R.FormValue("me"), q.ClientAddr())
+		switch {
+		case errors.Is(err, context.Canceled): // the person did that
+		case !f.SetError(err, "ticket", "house", "box", "login", "password"):
+			f.Error = q.Translate("error.join")
+		}
+	} else {
+		from := ticket.SenderFromQuery(q.R.URL.Query())
+		f.Values["by"], f.Values["circle"], f.Values["at"] = from.Person, from.Circle, from.House
+	}
+	return q.renderJoin(f)
+}
+
+func (q *request) renderJoin(f *page.Form) error {
+	b := joinFormBody{claimBody: q.newClaimBody(), HasTicket: f.Get("ticket") != "" && f.Errors["ticket"] == ""}
+	from := ticket.Sender{Person: f.Get("by"), Circle: f.Get("circle"), House: f.Get("at")}
+	if roster.ValidateName(from.Person) == nil && roster.ValidateName(from.Circle) == nil && roster.ValidateName(from.House) == nil {
+		b.From = from
+	}
+	return q.Render("join", page.Page{Title: q.Translate("join.title"), Form: f, Body: b})
+}
+
+// invitePreviewTimeout is how long a page waits for the friend's box.
+const invitePreviewTimeout = 20 * time.Second
+
+// invitePreviewBody is what the friend's box says of its circle, or why the invite is good no more.
+type invitePreviewBody struct{ Circle, Houses, Wrong string }
+
+// handleInvitePreview asks the friend's box where an invite leads, for a page that has one. Whoever may not
+// claim the box has it ask nobody.
+func (q *request) handleInvitePreview() error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if q.cfg.Circle.IsClaimed() || q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()) {
+		q.W.WriteHeader(http.StatusNoContent)
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(q.R.Context(), invitePreviewTimeout)
+	defer cancel()
+	preview, err := q.cfg.Circle.PreviewTicket(ctx, f.Get("ticket"))
+	b := invitePreviewBody{Circle: preview.CircleName, Houses: formatHouseNames(preview.CircleInfo)}
+	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok {
+		_, b.Wrong, _ = page.FormErrorMessage(q.Translator, refusal)
+	} else if err != nil { // not in reach now, or no invite: the form says so when it is sent
+		q.W.WriteHeader(http.StatusNoContent)
+		return nil
+	}
+	html, err := q.RenderFragment("join", "seen", b)
+	if err != nil {
+		return err
+	}
+	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
+	io.WriteString(q.W, html)
+	return nil
+}
+
+// formatHouseNames names the houses of a circle.
+func formatHouseNames(g pair.CircleInfo) string {
+	var names []string
+	for _, h := range g.Houses {
+		names = append(names, h.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// handleTicketPhoto reads the ticket from a photo of its code. All else that was filled in stays.
+func (q *request) handleTicketPhoto() error {
+	if q.cfg.Circle.IsClaimed() {
+		return q.renderAlreadyClaimed()
+	}
+	select {
+	case q.qrDecodeSlot <- struct{}{}: // one at a time: a photo takes much memory
+		defer func() { <-q.qrDecodeSlot }()
+	case <-q.R.Context().Done():
+		return q.R.Context().Err()
+	}
+	values, text, err := q.readPhotoForm()
+	f := q.NewFormWithValues(q.RestoreSavedPasswords(values))
+	switch {
+	case errors.Is(err, errNoPhoto):
+		f.AddError("photo", "need.photo")
+	case err != nil && (!f.SetError(err, "photo") || f.Error != ""):
+		f.Error = ""
+		f.AddError("photo", "error.no-code")
+	case err == nil:
+		if _, err := ticket.Parse(text); err != nil {
+			f.AddError("photo", "error.no-ticket")
+			break
+		}
+		f.Values["ticket"] = text
+	}
+	return q.renderJoin(f)
+}
+
+var errNoPhoto = errors.New("no photo was chosen")
+
+// readPhotoForm reads a form with a photo of a code in it.
+func (q *request) readPhotoForm() (values map[string]string, text string, err error) {
+	values, err = map[string]string{}, errNoPhoto
+	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, qr.MaxBytes+page.MaxFormBytes)
+	mr, readErr := q.R.MultipartReader()
+	if readErr != nil {
+		return values, "", errNoPhoto
+	}
+	bytesLeft := int64(page.MaxFormBytes)
+	for {
+		part, readErr := mr.NextPart()
+		if readErr != nil {
+			return values, text, err // the end, or as far as it came
+		}
+		if part.FileName() != "" {
+			if err = budget.Reserve(q.R.Context(), budget.TotalBytes); err == nil { // a photo and its pixels
+				text, err = qr.Decode(part)
+			}
+			continue
+		}
+		bytesLeft -= readTextField(part, values, bytesLeft)
+	}
+}
+
+// readTextField notes a field that is no file, as far as there is room; it returns its length.
+func readTextField(part *multipart.Part, values map[string]string, limit int64) int64 {
+	b, err := io.ReadAll(io.LimitReader(part, limit))
+	if err == nil && part.FormName() != "photo" {
+		values[part.FormName()] = string(b)
+	}
+	return int64(len(b))
+}

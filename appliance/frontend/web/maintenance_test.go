@@ -1,0 +1,677 @@
+package web
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/drill"
+	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/system/update"
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/flash"
+	"redhen/images/layout"
+	"redhen/images/update/bundle"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/addrbook"
+	"redhen/provision/roster"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/maintenance/scrub"
+)
+
+// fakeMaintenance stands for what drills, checks, updates and other boxes do.
+type fakeMaintenance struct {
+	env *testEnv
+
+	mu               sync.Mutex // guards what follows
+	rejoinRequests   []rejoin.Request
+	diverged         *rejoin.Fork
+	pickedSide       string // house, and key
+	lastDrill        string
+	blocker          chan struct{} // a drill or a leave waits for it; nil: it does not
+	publicDHTEnabled *bool
+	installedUpdate  string
+	runningRelease   layout.ReleaseInfo // zero: release 2026-11
+	onTrialBoot      bool
+	postponedUntil   time.Time
+	retireErr        error
+	disks            fakeDataDisks
+	rentedRelays     []addrbook.RentedRelay
+	damagedJournals  []raftnode.QuarantinedJournal
+	resetCount       int // how often the box was to begin anew
+}
+
+func (c *fakeMaintenance) PendingRequests() []rejoin.Request {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.rejoinRequests
+}
+
+func (c *fakeMaintenance) Fork() *rejoin.Fork { return c.diverged }
+
+func (c *fakeMaintenance) ChooseSide(house string, key ident.Key) error {
+	if c.diverged == nil {
+		return rejoin.ErrNotForked
+	}
+	if house != c.diverged.LocalHouses[0] && house != c.diverged.RemoteHouses[0] {
+		return rejoin.ErrHouseOnNeitherSide
+	}
+	c.pickedSide = house + " by " + string(key.Public())
+	return nil
+}
+
+func (c *fakeMaintenance) Approve(_ context.Context, box ident.BoxID) error { return c.Reject(box) }
+
+func (c *fakeMaintenance) Reject(box ident.BoxID) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.rejoinRequests) == 0 || c.rejoinRequests[0].Box != box {
+		return rejoin.ErrNoSuchRequest
+	}
+	c.rejoinRequests = nil
+	return nil
+}
+
+func (c *fakeMaintenance) Run(ctx context.Context, house, keeper, password string, progress func(drill.Progress)) (drill.Report, error) {
+	if house == "Nowhere" {
+		return drill.Report{}, drill.ErrNoHouse
+	}
+	progress(drill.Progress{Stage: drill.StageOffline})
+	progress(drill.Progress{Stage: drill.StageProbed, ProbeResult: &drill.ProbeResult{Box: "Mabel", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 1}})
+	if c.blocker != nil {
+		<-c.blocker
+	}
+	c.mu.Lock()
+	c.lastDrill = house + " by " + keeper
+	c.mu.Unlock()
+	return drill.Report{House: house, Keeper: keeper, WentOffline: true, Recovered: true, EndedAt: time.Now().UnixMilli(),
+		ProbeResults: []drill.ProbeResult{{Box: "Mabel", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 1}}}, nil
+}
+
+func (c *fakeMaintenance) LastReport() (drill.Report, bool) { return drill.Report{}, false }
+
+func (c *fakeMaintenance) SetConsent(ctx context.Context, consents bool) error {
+	var owner ident.AccountID
+	for _, b := range c.env.Roster().Members() {
+		if b.ID == c.env.key.BoxID() {
+			owner = b.Keeper
+		}
+	}
+	return c.env.UpdateBoxSettings(ctx, owner, func(s *circlestate.BoxSettings) { s.NoDrills = !consents })
+}
+
+func (c *fakeMaintenance) Scrub(_ context.Context, progress func(scrub.Status)) (scrub.PassStats, error) {
+	progress(scrub.Status{CurrentPass: scrub.PassStats{StartedAt: 1, BytesRead: 50}, TotalBytes: 100})
+	return scrub.PassStats{StartedAt: 1, FinishedAt: 2, BytesRead: 100_000_000}, nil
+}
+
+func (c *fakeMaintenance) QuarantinedJournals() []raftnode.QuarantinedJournal {
+	return c.damagedJournals
+}
+
+func (c *fakeMaintenance) DiscardQuarantinedJournals() error { c.damagedJournals = nil; return nil }
+
+func (c *fakeMaintenance) SetPublicDHTEnabled(on bool) error { c.publicDHTEnabled = &on; return nil }
+
+func (c *fakeMaintenance) RentedRelays() []addrbook.RentedRelay { return c.rentedRelays }
+
+func (c *fakeMaintenance) SetRentedRelays(relays []addrbook.RentedRelay) error {
+	c.rentedRelays = relays
+	return nil
+}
+
+func (c *fakeMaintenance) Postpone(until time.Time) error { c.postponedUntil = until; return nil }
+
+func (c *fakeMaintenance) PostponedUntil() time.Time { return c.postponedUntil }
+
+func (c *fakeMaintenance) Running() layout.ReleaseInfo {
+	if c.runningRelease.Number != 0 {
+		return c.runningRelease
+	}
+	return layout.ReleaseInfo{Release: "2026-11", Number: 4}
+}
+
+func (c *fakeMaintenance) OnTrial() (bool, error) { return c.onTrialBoot, nil }
+
+func (c *fakeMaintenance) Install(_ context.Context, r io.Reader) (layout.ReleaseInfo, error) {
+	head := make([]byte, len("signed ")) // by which it is judged, before the rest has come
+	if _, err := io.ReadFull(r, head); err != nil || string(head) != "signed " {
+		return layout.ReleaseInfo{}, bundle.ErrUnsigned
+	}
+	b, err := io.ReadAll(r)
+	if err != nil {
+		return layout.ReleaseInfo{}, err
+	}
+	c.installedUpdate = string(head) + string(b)
+	return layout.ReleaseInfo{Release: "2026-12", Number: 5}, nil
+}
+
+func (c *fakeMaintenance) InstallFromURL(_ context.Context, address string) (layout.ReleaseInfo, error) {
+	if address != "https://example.org/redhen.update" {
+		return layout.ReleaseInfo{}, update.ErrDownloadFailed
+	}
+	c.installedUpdate = address
+	return layout.ReleaseInfo{Release: "2026-12", Number: 5}, nil
+}
+
+// Retire implements Founder's leaving.
+func (w *testEnv) Retire(ctx context.Context, progress func(circle.RetireProgress)) error {
+	for _, now := range []circle.RetireProgress{{PendingChanges: 2, RemainingSpaces: 1}, {StillVoter: true}} {
+		progress(now)
+		if w.maintenance.blocker == nil {
+			continue
+		}
+		select {
+		case <-w.maintenance.blocker:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	w.hasLeft.Store(w.maintenance.retireErr == nil)
+	return w.maintenance.retireErr
+}
+
+func (w *testEnv) HasRetired() bool { return w.hasLeft.Load() }
+
+// FactoryReset implements care.Anew.
+func (c *fakeMaintenance) FactoryReset() error { c.resetCount++; return nil }
+
+func (w *testEnv) CancelRetire(context.Context) error { return nil }
+
+// runInBackground has what takes longer than a request be done until the test ends.
+func (w *testEnv) runInBackground() {
+	ctx, end := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() { // ends with ctx
+		defer close(done)
+		w.server.Run(ctx)
+	}()
+	w.t.Cleanup(func() { end(); <-done })
+}
+
+// waitForText looks at a page again until it says something.
+func (b *testBrowser) waitForText(path, want string) string {
+	b.t.Helper()
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); {
+		if body, _ := b.get(path); strings.Contains(body, want) {
+			return body
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
+	body, _ := b.get(path)
+	b.t.Fatalf("%s does not come to say %q: %s", path, want, body)
+	return ""
+}
+
+// newTwoHouseEnv is a circle of two houses, with ada logged in at the first.
+func newTwoHouseEnv(t *testing.T) (*testEnv, *testBrowser) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	return w, b
+}
+
+func TestDrill_RunsAndShowsProgress(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	w.runInBackground()
+	w.maintenance.blocker = make(chan struct{})
+	body, _ := b.get("/circle/drill")
+	assertContains(t, body, "plays dead for a minute", "<option>Oak Street</option>", "Does Mabel take part?")
+	if strings.Contains(body, "<option>Mill Lane</option>") {
+		t.Error("a house plays dead by its own word")
+	}
+	body, code := b.post("/circle/drill", "house", "Oak Street")
+	if assertContains(t, body, "Please type a password."); code != http.StatusUnprocessableEntity {
+		t.Errorf("%d", code)
+	}
+	b.post("/circle/drill", "house", "Oak Street", "password", testPassword)
+	body = b.waitForText("/circle/drill", "kept in one house")
+	assertContains(t, body, "Oak Street is silent, and the others carry on", "log in, read and write, kept in one house", "Look again")
+	b.post("/circle/drill", "house", "Nowhere", "password", testPassword) // one at a time
+	close(w.maintenance.blocker)
+	body = b.waitForText("/circle/drill", "It is back by itself.")
+	if w.maintenance.lastDrill != "Oak Street by ada" {
+		t.Errorf("%q", w.maintenance.lastDrill)
+	}
+	assertContains(t, body, "Begin the drill")
+	b.post("/circle/drill", "house", "Nowhere", "password", testPassword)
+	b.waitForText("/circle/drill", "The circle has no house of that name.")
+	body, _ = b.post("/circle/drill/consent", "part", "no")
+	assertContains(t, body, "Mabel takes no part in fire drills.", "Take part")
+	body, _ = b.post("/circle/drill/consent", "part", "yes")
+	assertContains(t, body, "Mabel takes part in fire drills.", "Take no part")
+}
+
+func TestScrub_ReportsResult(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	w.runInBackground()
+	b.post("/box/scrub")
+	b.waitForText("/box/care", "Read everything again that this box keeps, 100 MB. All is good.")
+}
+
+func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, _ := b.post("/box/strangers", "may", "no")
+	if assertContains(t, body, "No strangers are asked any more."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
+		t.Error("not switched off")
+	}
+	body, _ = b.post("/box/strangers", "may", "yes")
+	if assertContains(t, body, "Strangers may help the boxes"); !*w.maintenance.publicDHTEnabled {
+		t.Error("not switched on")
+	}
+}
+
+// A keeper pastes what a relay printed, the whole line of it.
+func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, _ := b.get("/box/care")
+	assertContains(t, body, "redhen relay --allow ")
+	for _, wrong := range []string{"example.org", "someone@example.org", string(testBoxKey(7).BoxID()) + "@ADDRESS:4717"} {
+		if body, _ = b.post("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
+			t.Errorf("%q: %v", wrong, w.maintenance.rentedRelays)
+		}
+		assertContains(t, body, "That is not what a relay prints")
+	}
+	relay := string(testBoxKey(7).BoxID()) + "@192.0.2.7:4717"
+	body, _ = b.post("/box/relays", "relays", "redhen run --relay "+relay)
+	if assertContains(t, body, "The boxes use that server from now on", relay); len(w.maintenance.rentedRelays) != 1 || w.maintenance.rentedRelays[0].String() != relay {
+		t.Errorf("%v", w.maintenance.rentedRelays)
+	}
+	body, _ = b.post("/box/relays", "relays", "")
+	if assertContains(t, body, "do without a rented server"); len(w.maintenance.rentedRelays) != 0 {
+		t.Errorf("%v", w.maintenance.rentedRelays)
+	}
+}
+
+func TestUpdate_InstallsUploadedFile(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, code := b.upload("/box/update", "update", "x.update", "not signed")
+	if assertContains(t, body, "This update is not signed", "Nothing was changed", "release 2026-11"); code != http.StatusUnprocessableEntity {
+		t.Errorf("%d", code)
+	}
+	body, _ = b.upload("/box/update", "update")
+	assertContains(t, body, "Please choose a file first.")
+	body, _ = b.upload("/box/update", "update", "x.update", "signed system")
+	if assertContains(t, body, "Release 2026-12 is installed.", "The box restarts now."); w.maintenance.installedUpdate != "signed system" {
+		t.Errorf("%q", w.maintenance.installedUpdate)
+	}
+}
+
+// The page that took an update tells how it goes on: before the restart, on trial, and at either end.
+func TestUpdate_PageShowsEachStage(t *testing.T) {
+	const live = "/live/update?number=5"
+	w, b := newTwoHouseEnv(t)
+	pollStatus := func() string {
+		r := httptest.NewRequest("GET", live, nil)
+		r.Header.Set("Accept", "text/html")
+		return b.readBody(b.do(r))
+	}
+	assertContains(t, pollStatus(), "went back to release 2026-11", `href="/"`) // a box that has started, and runs the old one
+	body, _ := b.upload("/box/update", "update", "x.update", "signed system")
+	assertContains(t, body, `data-live="`+live)
+	assertContains(t, pollStatus(), "Release 2026-12 is installed.", "Please wait")
+	w.maintenance.runningRelease, w.maintenance.onTrialBoot = layout.ReleaseInfo{Release: "2026-12", Number: 5}, true
+	assertContains(t, pollStatus(), "Release 2026-12 has started.", "Please wait")
+	w.maintenance.onTrialBoot = false
+	assertContains(t, pollStatus(), "The box runs release 2026-12.", "All is well.", `href="/"`)
+}
+
+func TestUpdate_InstallsFromURL(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, _ := b.post("/box/update/from", "update-from", "")
+	assertContains(t, body, "Please type the address of an update file.")
+	body, code := b.post("/box/update/from", "update-from", "https://example.org/nothing")
+	if assertContains(t, body, "No update came from that address.", `value="https://example.org/nothing"`); code != http.StatusUnprocessableEntity {
+		t.Errorf("%d", code)
+	}
+	body, _ = b.post("/box/update/from", "update-from", "https://example.org/redhen.update")
+	if assertContains(t, body, "Release 2026-12 is installed.", "The box restarts now."); w.maintenance.installedUpdate == "" {
+		t.Error("nothing was fetched")
+	}
+}
+
+// A browser that still sends when the answer comes may say that the line broke, and not why
+// the update was refused.
+func TestUpdate_DrainsRejectedUpload(t *testing.T) {
+	_, b := newTwoHouseEnv(t)
+	var form bytes.Buffer
+	mw := multipart.NewWriter(&form)
+	part, err := mw.CreateFormFile("update", "x.update")
+	if err != nil {
+		t.Fatal(err)
+	}
+	part.Write(make([]byte, 1<<20))
+	mw.Close()
+	body, _ := b.submit("/box/update", mw.FormDataContentType(), &form)
+	if assertContains(t, body, "This update is not signed"); form.Len() > 0 {
+		t.Errorf("%d bytes were not read when the answer came", form.Len())
+	}
+}
+
+// fakeDataDisks are the disks at the box's ports.
+type fakeDataDisks struct {
+	mu         sync.Mutex // guards what follows
+	available  []datadisk.Candidate
+	erasedDisk string
+	chooseErr  error
+}
+
+func (d *fakeDataDisks) Candidates() []datadisk.Candidate {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.available
+}
+
+func (d *fakeDataDisks) FormatAndAssign(_ context.Context, device, typed string) (datadisk.Candidate, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.chooseErr != nil {
+		return datadisk.Candidate{}, d.chooseErr
+	}
+	d.erasedDisk = device + " " + typed
+	return d.available[0], nil
+}
+
+// TestDataDisk_EraseRequiresTypedName: the box moves to a disk when somebody typed its name.
+func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	w.runInBackground()
+	if body, _ := b.get("/box/care"); strings.Contains(body, "Keep it on a disk") {
+		t.Error("a disk is offered that is not there")
+	}
+	d := &w.maintenance.disks
+	d.available = []datadisk.Candidate{{Device: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
+	body, _ := b.get("/box/care")
+	assertContains(t, body, "Keep it on a disk", "“Extreme 55AE”, 1.0 TB")
+	if strings.Contains(body, "has the data of a box") {
+		t.Error("an empty disk is said to have files")
+	}
+	d.available[0].HasDataPartition = true
+	body, _ = b.get("/box/care")
+	assertContains(t, body, "This disk has the data of a box. What no other house keeps of that is lost when it is erased.")
+	d.available = append(d.available, datadisk.Candidate{Device: "/dev/sdb", Name: "Extreme 55AE"})
+	body, _ = b.post("/box/disk", "disk-name", "Extreme 55AE")
+	if assertContains(t, body, "More than one disk here is called so. Nothing was changed."); d.erasedDisk != "" {
+		t.Errorf("%q was erased, one of two alike", d.erasedDisk)
+	}
+	d.available = d.available[:1]
+	for typed, want := range map[string]string{"": "Please type the name of the disk.", "yes": "No disk here is called so. Nothing was changed."} {
+		body, _ := b.post("/box/disk", "disk-name", typed)
+		assertContains(t, body, want)
+	}
+	if body, _ := w.newLoggedInBrowser("ben").post("/box/disk", "disk-name", "Extreme 55AE"); !strings.Contains(body, "This is somebody else’s box.") || d.erasedDisk != "" {
+		t.Errorf("%q was erased\n%s", d.erasedDisk, body)
+	}
+	for err, want := range map[error]string{
+		io.ErrUnexpectedEOF: "what this box keeps is on its card as before",
+		&flash.RefusedError{Code: string(datadisk.CodeTooSmall), Details: []any{"disk", "Extreme 55AE"}, Message: "in English"}: "“Extreme 55AE” is too small for what this box keeps. Nothing was changed. Take a larger disk.",
+	} {
+		d.mu.Lock()
+		d.chooseErr = err
+		d.mu.Unlock()
+		b.post("/box/disk", "disk-name", "Extreme 55AE")
+		b.waitForText("/box/care", want)
+	}
+	d.mu.Lock()
+	d.chooseErr = nil
+	d.mu.Unlock()
+	b.post("/box/disk", "disk-name", "extreme 55ae")
+	b.waitForText("/box/care", "Leave its power on.")
+	if d.erasedDisk != "/dev/sda extreme 55ae" {
+		t.Errorf("%q was erased", d.erasedDisk)
+	}
+}
+
+// TestUpdate_CanBePostponedOrPinned: the keeper has the box wait, stay, or go with the others.
+func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, _ := b.get("/box/care")
+	assertContains(t, body, "it takes by itself", "Not this week", "Stay with this release")
+	body, _ = b.post("/box/update/when", "when", "later")
+	if assertContains(t, body, "takes nothing newer for a week", "Take what the others have"); time.Until(w.maintenance.postponedUntil) < 6*24*time.Hour {
+		t.Errorf("until %v", w.maintenance.postponedUntil)
+	}
+	b.post("/box/update/when", "when", "never")
+	if settings, err := w.BoxSettings(); err != nil || !settings.NoAutoUpdate || !w.maintenance.postponedUntil.IsZero() {
+		t.Errorf("%+v, %v", settings, err)
+	}
+	body, _ = w.newLoggedInBrowser("ben").post("/box/update/when", "when", "now")
+	assertContains(t, body, "This is somebody else’s box.")
+	b.post("/box/update/when", "when", "now")
+	if settings, err := w.BoxSettings(); err != nil || settings.NoAutoUpdate {
+		t.Errorf("%+v, %v", settings, err)
+	}
+}
+
+// TestMaintenance_RequiresKeeper: what its keeper decides nobody else does.
+func TestMaintenance_RequiresKeeper(t *testing.T) {
+	w, _ := newTwoHouseEnv(t)
+	ben := w.newLoggedInBrowser("ben")
+	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
+		if body, _ := ben.post(path, "may", "no", "box-name", "Mabel"); !strings.Contains(body, "This is somebody else’s box.") {
+			t.Errorf("%s: %s", path, body)
+		}
+	}
+	if w.maintenance.publicDHTEnabled != nil || w.maintenance.installedUpdate != "" {
+		t.Error("it was done all the same")
+	}
+	body, _ := ben.get("/circle/takeover")
+	assertContains(t, body, "Ask the keeper of this box.")
+	b := w.newLoggedInBrowser("ada")
+	page, _ := b.post("/invite/person", "person", "Clara")
+	clara := w.newBrowser()
+	clara.post(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	for _, path := range []string{"/circle/drill", "/invite/gift", "/circle/home", "/circle/gone?box=Olive"} {
+		if body, _ := clara.get(path); !strings.Contains(body, "Ask somebody who keeps a box.") {
+			t.Errorf("%s: %s", path, body)
+		}
+	}
+}
+
+func TestRetire_BoxLeavesCircle(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	w.runInBackground()
+	w.maintenance.blocker = make(chan struct{})
+	body, _ := b.post("/box/retire", "box-name", "Olive")
+	assertContains(t, body, "That is not “Mabel”.")
+	b.post("/box/retire", "box-name", "Mabel")
+	b.waitForText("/box/retire", "2 changes are still to go.")
+	w.maintenance.blocker <- struct{}{}
+	b.waitForText("/box/retire", `<li class="now">The others learn to decide without this box`)
+	body, _ = b.post("/box/stay")
+	assertContains(t, body, "Mabel stays in the circle.")
+	b.waitForText("/box/retire", "stopped on the way")
+	w.maintenance.retireErr = circle.ErrUnreplicatedChanges
+	close(w.maintenance.blocker)
+	b.post("/box/retire", "box-name", "Mabel")
+	b.waitForText("/box/retire", "This box holds changes that no other house has")
+	w.maintenance.retireErr = nil
+	b.post("/box/retire", "box-name", "Mabel")
+	b.waitForText("/box/retire", "It may be switched off.")
+	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // nobody is known any more
+		if body, _ := w.newBrowser().get(path); !strings.Contains(body, "It has left the circle.") || !strings.Contains(body, "Use the box anew") {
+			t.Errorf("%s does not say that it is done, and what next", path)
+		}
+	}
+}
+
+// TestFactoryReset_RetiredBoxFollowsClaimPolicy: by whoever could claim a fresh one.
+func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
+	for _, c := range []struct {
+		gracePeriod time.Duration // without the code
+		code        string
+		want        string
+		resetCount  int
+	}{
+		{time.Minute, "", "The box begins again.", 1},
+		{0, "", "That is not the code of this box.", 0},
+		{0, "hen-and-egg", "The box begins again.", 1},
+	} {
+		w := newTestEnvWith(t, func(cfg *Config) { cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", c.gracePeriod, nil) })
+		w.createCircle()
+		w.hasLeft.Store(true)
+		if body, _ := w.newBrowser().post("/box/anew", "code", c.code); !strings.Contains(body, c.want) || w.maintenance.resetCount != c.resetCount {
+			t.Errorf("%+v: %d times, %s", c, w.maintenance.resetCount, body)
+		}
+	}
+}
+
+// TestFactoryReset_OnlyBoxRequiresKeeper: by its keeper alone, who is told what that erases.
+func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := b.get("/box/care")
+	assertContains(t, body, "erases the files and accounts of everybody here", "Download first")
+	for _, c := range []struct{ name, password, want string }{
+		{"", testPassword, "Please type the name of the box."},
+		{"Olive", testPassword, "That is not “Mabel”."},
+		{"Mabel", "", "Please type a password."},
+		{"Mabel", "wrong horse", "That is not your password."},
+	} {
+		if body, _ := b.post("/box/anew", "box-name", c.name, "password", c.password); !strings.Contains(body, c.want) {
+			t.Errorf("%+v: %s", c, body)
+		}
+	}
+	w.newBrowser().post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	if w.maintenance.resetCount != 0 {
+		t.Fatal("everything is erased")
+	}
+	body, _ = b.post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	if assertContains(t, body, "The box begins again."); w.maintenance.resetCount != 1 {
+		t.Errorf("%d times", w.maintenance.resetCount)
+	}
+}
+
+// TestTakeover_RequiresHouseNameAndPassword: what is known and what may be lost is said, the name is typed.
+func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, _ := b.get("/circle/takeover")
+	assertContains(t, body, "All houses are in reach.")
+	w.offlineBoxes[testBoxKey(2).BoxID()] = true
+	body, _ = b.get("/circle/takeover")
+	assertContains(t, body, "Oak Street has not been in reach since", "What was written at Oak Street alone since then is gone", "You sign as the keeper of the box at Mill Lane", `name="house1"`)
+	for _, c := range []struct {
+		typed, password, want string
+	}{
+		{"Oak Lane", testPassword, "That is not “Oak Street”."},
+		{"", testPassword, "Type the name of a house that is lost for good."},
+		{"Oak Street", "", "Please type a password."},
+		{"Oak Street", "wrong horse", "That is not your password."},
+		{" oak  street ", testPassword, "Enough houses are left to decide together"}, // says the node of this test
+	} {
+		if body, code := b.post("/circle/takeover", "house1", c.typed, "password", c.password); code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) {
+			t.Errorf("%+v: %d %s", c, code, body)
+		}
+	}
+	w.node.takeOver = func(lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
+		if len(lost) != 1 || lost[0] != testBoxKey(2).BoxID() {
+			t.Errorf("gives up %v", lost)
+		}
+		return nil
+	}
+	body, _ = b.post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	assertContains(t, body, "The circle goes on without Oak Street.")
+	w.node.takeOver = func([]ident.BoxID, func(circlestate.View) (roster.Change, error)) error {
+		return raftnode.ErrBoxStillOnline
+	}
+	body, _ = b.post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	assertContains(t, body, "That house answers: it is not lost.")
+}
+
+func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	back := rejoin.Request{Box: testBoxKey(3).BoxID(), Name: "Hilda", House: "Hill Farm"}
+	w.maintenance.rejoinRequests = []rejoin.Request{back}
+	for _, path := range []string{"/", "/circle"} {
+		body, _ := b.get(path)
+		assertContains(t, body, "Hilda is back, and asks to come home.", `href="/circle/home"`)
+	}
+	body, _ := b.get("/circle/home")
+	assertContains(t, body, "never in strange hands", "What only Hilda has comes along")
+	body, _ = b.post("/circle/home", "which", string(back.Box), "say", "yes")
+	assertContains(t, body, "Hilda is home again.")
+	body, _ = b.post("/circle/home", "which", string(back.Box), "say", "yes")
+	assertContains(t, body, "That box waits no more.")
+	w.maintenance.rejoinRequests = []rejoin.Request{back}
+	body, _ = b.post("/circle/home", "which", string(back.Box), "say", "no")
+	assertContains(t, body, "Hilda stays outside for now.")
+}
+
+// TestDivergedCircle_KeeperPicksSide: whoever has a say picks the side that goes on, with their password; both
+// sides are shown by their houses.
+func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, _ := b.get("/circle/sides")
+	assertContains(t, body, "There is nothing to pick.")
+	w.maintenance.diverged = &rejoin.Fork{Since: time.Now().Add(-time.Hour), LocalHouses: []string{"Mill Lane", "Hill Farm"}, RemoteHouses: []string{"Oak Street"}}
+	body, _ = b.get("/circle/sides")
+	assertContains(t, body, "the circle is in two", "Mill Lane, Hill Farm", "this side", `value="Oak Street"`)
+	for _, c := range []struct{ house, password, want string }{
+		{"", testPassword, `id="e-house">Which side`},
+		{"Oak Street", "", "Please type a password."},
+		{"Oak Street", "wrong horse", "That is not your password."},
+		{"Nowhere", testPassword, "That house is on neither side."},
+	} {
+		body, code := b.post("/circle/sides", "house", c.house, "password", c.password)
+		if code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) || w.maintenance.pickedSide != "" {
+			t.Errorf("%+v: %d %s", c, code, body)
+		}
+	}
+	acc, err := w.Account("ada")
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, _ = b.post("/circle/sides", "house", "Oak Street", "password", testPassword)
+	if assertContains(t, body, "The side of Oak Street goes on for both."); w.maintenance.pickedSide != "Oak Street by "+string(acc.KeeperKey) {
+		t.Errorf("%q", w.maintenance.pickedSide)
+	}
+	w.maintenance.diverged.ChosenHouse = "Oak Street"
+	body, _ = b.get("/circle/sides")
+	assertContains(t, body, "The side of Oak Street was picked.", "The other one after all?")
+}
+
+// TestSameNetworkWarning_ShownUntilAnswered: a box on the same network that is said to stand elsewhere is asked
+// about, until the keeper has answered.
+func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	if body, _ := b.get("/box/care"); strings.Contains(body, "Same house?") {
+		t.Error("a box that is far is asked about")
+	}
+	w.nearbyBoxes = []ident.BoxID{testBoxKey(2).BoxID(), w.key.BoxID()}
+	body, _ := b.get("/circle")
+	assertContains(t, body, "Olive is on the same network as this box, as if Oak Street and Mill Lane were one house.")
+	body, _ = b.get("/box/care")
+	assertContains(t, body, "Same house?", "No, in another house", "Have one of the two leave the circle")
+	body, _ = b.post("/box/elsewhere", "which", "somebody else")
+	assertContains(t, body, "Same house?")
+	body, _ = b.post("/box/elsewhere", "which", string(testBoxKey(2).BoxID()))
+	assertContains(t, body, "Olive stands in another house, by your word.")
+	for _, path := range []string{"/circle", "/box/care"} {
+		if body, _ := b.get(path); strings.Contains(body, "Same house?") || strings.Contains(body, "on the same network") {
+			t.Errorf("%s asks again", path)
+		}
+	}
+}
+
+// TestDamagedJournal_CanBeDiscarded: the keeper hears what is lost with it, and gives it up.
+func TestDamagedJournal_CanBeDiscarded(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	if body, _ := b.get("/box/care"); strings.Contains(body, "A damaged note") {
+		t.Error("a note that is whole is told of")
+	}
+	w.maintenance.damagedJournals = []raftnode.QuarantinedJournal{{RecoveredWrites: 2}, {RecoveredWrites: 3}}
+	body, _ := b.get("/box/care")
+	assertContains(t, body, "A damaged note", "5 changes could be read of it", "lost for good once it is given up")
+	body, _ = b.post("/box/unsent")
+	assertContains(t, body, "The damaged note is given up.")
+	if w.maintenance.damagedJournals != nil || strings.Contains(body, "A damaged note") {
+		t.Error("the note is still there")
+	}
+}

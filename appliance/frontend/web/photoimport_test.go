@@ -1,0 +1,168 @@
+package web
+
+import (
+	"bytes"
+	"context"
+	"html"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/feature/importer/jobs"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/web/user/importui"
+	"redhen/board/removable"
+)
+
+type fakeUSBStick struct{ fstest.MapFS }
+
+func (fakeUSBStick) IsPluggedIn() bool { return true }
+func (fakeUSBStick) Close() error      { return nil }
+
+// newImportEnv is Ada's box with a stick and a Mac's disk plugged in.
+func newImportEnv(t *testing.T) (*testEnv, *testBrowser) {
+	stick := fakeUSBStick{fstest.MapFS{"DCIM/<i>.jpg": {}, "DCIM/a.jpg": {Data: importertest.FakeJPEG(1, 100, importertest.ZipModTime())}}}
+	var p *jobs.Manager
+	w := newTestEnvWith(t, func(c *Config) {
+		p = jobs.Open(jobs.Config{StateFile: filepath.Join(t.TempDir(), "imports"), OpenSpace: c.Spaces.Space, OpenDisk: func(string) (jobs.Disk, error) { return stick, nil }})
+		c.PhotoImport = importui.Config{Jobs: p, ListVolumes: func() []removable.Volume {
+			return []removable.Volume{{ID: "s", Name: "HOLIDAY", Size: 16e9, FileSystem: removable.FAT, Readable: true}, {ID: "m", Name: "Backup", Size: 1e12, FileSystem: removable.APFS}}
+		}}
+	})
+	w.createCircle()
+	ctx, end := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { p.Run(ctx) })
+	t.Cleanup(func() { end(); running.Wait() })
+	return w, w.newLoggedInBrowser("ada")
+}
+
+// waitForImportPage returns the page once it says all the texts.
+func waitForImportPage(t *testing.T, b *testBrowser, path string, texts ...string) (page string) {
+	t.Helper()
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for end := time.Now().Add(30 * time.Second); time.Now().Before(end) && !strings.Contains(html.UnescapeString(page), texts[0]); <-tick.C {
+		page, _ = b.get(path)
+	}
+	for _, text := range texts {
+		if !strings.Contains(html.UnescapeString(page), text) {
+			t.Fatalf("%s does not say %q:\n%s", path, text, textBetween(page, "<main", "</main>"))
+		}
+	}
+	return page
+}
+
+func TestPhotoImport_ImportsAndUndoesStoredTakeout(t *testing.T) {
+	const at = "/photos/bring"
+	w, b := newImportEnv(t)
+	ada, _ := w.Account("ada")
+	files, _ := w.Space(t.Context(), ada.ID, "ada")
+	zips, _ := importertest.Takeout(30, 100)
+	for name, zip := range zips {
+		if _, err := files.Put(t.Context(), name, bytes.NewReader(zip), space.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	waitForImportPage(t, b, at+"?from=/takeout-20260304T120000Z-002.zip", "sources meant", "3 parts")
+	b.post(at+"/look", "from", "/takeout-20260304T120000Z-002.zip")
+	id := textBetween(waitForImportPage(t, b, at, "30 photos, 2009 to 2015", "There is room."), `name="id" value="`, `"`)
+	b.post(at + "/zips")
+	if top, _ := files.List(t.Context(), "/"); len(top) != 3 {
+		t.Fatalf("before the yes there is %v", top)
+	}
+	b.post(at+"/yes", "id", id)
+	waitForImportPage(t, b, at, "All your photos are here.", "30 came in.", "Erase nothing", "The 3 zips still take")
+	b.post(at + "/zips")
+	if top, _ := files.List(t.Context(), "/"); len(top) != 1 {
+		t.Errorf("the zips were removed, and there is %v", top)
+	}
+	b.post(at + "/stop")
+	waitForImportPage(t, b, at, "Brought in from Google Takeout 2026-03-04", "/undo/"+id)
+	waitForImportPage(t, b, at+"/undo/"+id, "Remove these photos again?")
+	b.post(at + "/undo/" + id)
+	waitForImportPage(t, b, at, "It is undone.", "30 were removed.")
+	if page, _ := b.get(at); strings.Contains(page, "It is undone.") {
+		t.Error("the page stays on a result that was seen")
+	}
+}
+
+func TestPhotoImport_UploadsZipAndCollapsesOldResult(t *testing.T) {
+	const at = "/photos/bring"
+	w, b := newImportEnv(t)
+	ada, _ := w.Account("ada")
+	files, _ := w.Space(t.Context(), ada.ID, "ada")
+	for _, dir := range []string{"/Calendars", "/Contacts", "/Old"} {
+		if _, err := files.EnsureFolder(t.Context(), dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	page := waitForImportPage(t, b, at, `<option value="/Old">`, "Upload zips")
+	if n := strings.Count(page, `<option value="/`); n != 1 {
+		t.Errorf("%d folders are offered", n)
+	}
+	zip := importertest.Zip(map[string][]byte{"a.jpg": importertest.FakeJPEG(1, 100, importertest.ZipModTime())})
+	page, _ = b.upload(textBetween(page, `class="upload add" method="post" action="`, `"`), "files", "Rome.zip", string(zip))
+	b.post(at+"/look", "from", textBetween(page, `<button name="from" value="`, `"`))
+	b.post(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, "1 photo of 2026"), `name="id" value="`, `"`))
+	waitForImportPage(t, b, at, "All your photos are here.")
+	waitForImportPage(t, b, at, "All your photos are here.")
+	w.now = func() time.Time { return time.Now().Add(11 * time.Minute) }
+	waitForImportPage(t, b, at, "How it went with Rome.zip", "Upload zips")
+	waitForImportPage(t, b, at+"?last", "All your photos are here.")
+}
+
+func TestPhotoImport_DiskIsKeeperOnlyUnlessLent(t *testing.T) {
+	const at = "/photos/bring"
+	w, keeper := newImportEnv(t)
+	w.admitBox(2, "Oak Street", "oak", "ben", "Ben")
+	ben, _ := w.Account("ben")
+	friend := w.newLoggedInBrowser("ben")
+	waitForImportPage(t, keeper, at, "HOLIDAY", "cannot read disks of the kind APFS")
+	friend.post(at+"/lend", "disk", "s", "to", string(ben.ID))
+	if page, _ := friend.post(at+"/look", "disk", "s"); strings.Contains(page, "HOLIDAY") || !strings.Contains(page, "not lent to you") {
+		t.Fatalf("a friend sees:\n%s", page)
+	}
+	keeper.post(at+"/lend", "disk", "s", "to", string(ben.ID))
+	friend.post(at+"/look", "disk", "s")
+	page := waitForImportPage(t, friend, at, "1 photo of 2026", "DCIM/<i>.jpg: The file is empty.")
+	id := textBetween(page, `name="id" value="`, `"`)
+	if _, code := keeper.get(at + "/undo/" + id); code != http.StatusNotFound || strings.Contains(page, "<i>") {
+		t.Errorf("another's import answers %d, or a name is markup", code)
+	}
+	keeper.post(at+"/lend", "disk", "s")
+	if page, _ := friend.post(at+"/yes", "id", id); !strings.Contains(page, "not lent to you") {
+		t.Fatalf("after the loan:\n%s", page)
+	}
+	keeper.post(at+"/lend", "disk", "s", "to", string(ben.ID))
+	friend.post(at+"/yes", "id", id)
+	waitForImportPage(t, friend, at, "All that could be read is here.", "You may unplug the disk.", "not everything could be brought in")
+}
+
+func TestPhotoImport_IncompleteTakeoutWarnsAndKeepsZips(t *testing.T) {
+	const at, part, photo = "/photos/bring", "/takeout-20260304T120000Z-", "Takeout/Google Photos/Photos from 2014/a.jpg"
+	w, b := newImportEnv(t)
+	ada, _ := w.Account("ada")
+	files, _ := w.Space(t.Context(), ada.ID, "ada")
+	add := func(zip, name string, content []byte, texts ...string) {
+		t.Helper()
+		if _, err := files.Put(t.Context(), zip, bytes.NewReader(importertest.Zip(map[string][]byte{name: content})), space.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		b.post(at+"/look", "from", zip)
+		b.post(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, texts...), `name="id" value="`, `"`))
+	}
+	add(part+"002.zip", photo, importertest.FakeJPEG(1, 100, time.Time{}), "Part 001 of the export is missing.", "One does not say when")
+	page := waitForImportPage(t, b, at, "but something is missing", "Part 001", "no second house yet")
+	b.post(at + "/zips")
+	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || strings.Contains(page, "A second house gets") {
+		t.Fatalf("the zip: %v; the page:\n%s", err, textBetween(page, "<main", "</main>"))
+	}
+	add(part+"001.zip", photo+".json", importertest.TakeoutSidecar("a.jpg", time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)), "One of them gets the date")
+	waitForImportPage(t, b, at, "All your photos are here.", "One got the date", "The 2 zips")
+}

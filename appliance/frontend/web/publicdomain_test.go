@@ -1,0 +1,128 @@
+package web
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"net/http/httptest"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/public/domain"
+)
+
+// fakePublicDomain keeps a public name, which its provider gives for the token "right".
+type fakePublicDomain struct {
+	settings         *domain.Settings
+	visitorsDisabled bool // no visitors are served
+}
+
+func (n *fakePublicDomain) PublicName() (api.DomainStatus, error) {
+	if n.settings == nil {
+		return api.DomainStatus{}, nil
+	}
+	return api.DomainStatus{Domain: n.settings.Domain, Provider: n.settings.Provider, HostNames: []string{n.settings.Domain, "mill-lane." + n.settings.Domain},
+		CertExpiry: time.Date(2027, 1, 30, 0, 0, 0, 0, time.UTC), ServesVisitors: !n.visitorsDisabled, HasPublicListener: true}, nil
+}
+
+func (n *fakePublicDomain) SetPublicName(_ context.Context, s domain.Settings) error {
+	if s.Provider == domain.ProviderDeSEC && s.Token != "right" {
+		return &domain.SettingError{}
+	}
+	n.settings = &s
+	return nil
+}
+
+func (n *fakePublicDomain) RemovePublicName(context.Context) error { n.settings = nil; return nil }
+
+func (n *fakePublicDomain) SetServeVisitors(on bool) error { n.visitorsDisabled = !on; return nil }
+
+func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	body, _ := b.get("/circle")
+	assertContains(t, body, `href="/circle/name"`, "A name in the world")
+	body, _ = b.get("/circle/name")
+	assertContains(t, body, "opens from everywhere", "A free name", "By hand")
+	body, _ = b.get("/circle/name?way=desec")
+	assertContains(t, body, "Token management", `type="password" value=""`)
+	for _, c := range []struct{ token, password, want string }{
+		{"", testPassword, "Please paste the token."},
+		{"right", "", "Please type a password."},
+		{"right", "wrong horse", "That is not your password."},
+		{"wrong", testPassword, "domain."},
+	} {
+		body, code := b.post("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", c.token, "password", c.password)
+		if code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) || w.publicDomain.settings != nil {
+			t.Errorf("%+v: %d %s", c, code, body)
+		}
+		if strings.Contains(body, `value="right"`) {
+			t.Error("the token is shown again")
+		}
+	}
+	body, _ = b.post("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", "right", "password", testPassword)
+	assertContains(t, body, "The circle is called hens.dedyn.io now.", `href="https://mill-lane.hens.dedyn.io/"`, "holds until 30 January 2027", "Mabel serves visitors.")
+	if got := *w.publicDomain.settings; got.Token != "right" || got.Provider != domain.ProviderDeSEC {
+		t.Errorf("%+v", got)
+	}
+	body, _ = b.get("/circle")
+	assertContains(t, body, "<strong>hens.dedyn.io</strong>")
+	body, _ = b.get("/me")
+	assertContains(t, body, `href="https://hens.dedyn.io/passkey"`)
+	body, _ = b.post("/circle/name/visitors", "serve", "no")
+	if assertContains(t, body, "Mabel serves no visitors any more."); !w.publicDomain.visitorsDisabled {
+		t.Error("it serves visitors")
+	}
+	body, _ = b.post("/circle/name", "way", "rfc2136", "domain", "hens.example.org", "server", "ns.example.org", "key-name", "k", "key", "a2V5", "zone", "example.org", "token", "x", "password", testPassword)
+	if assertContains(t, body, "The circle is called hens.example.org now."); !reflect.DeepEqual(*w.publicDomain.settings, domain.Settings{
+		Domain: "hens.example.org", Provider: "rfc2136", NameServer: "ns.example.org", TSIGKeyName: "k", TSIGSecret: "a2V5", Zone: "example.org"}) {
+		t.Errorf("%+v", *w.publicDomain.settings)
+	}
+	body, _ = b.post("/circle/name/forget", "password", "wrong horse")
+	if assertContains(t, body, "That is not your password."); w.publicDomain.settings == nil {
+		t.Error("forgotten without the password")
+	}
+	body, _ = b.post("/circle/name/forget", "password", testPassword)
+	if assertContains(t, body, "no name in the world any more"); w.publicDomain.settings != nil {
+		t.Error("not forgotten")
+	}
+}
+
+// TestPublicDomain_RequiresKeeper: whoever has no box sets no name, and whether a box serves
+// visitors only its keeper says.
+func TestPublicDomain_RequiresKeeper(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	page, _ := b.post("/invite/person", "person", "Clara")
+	clara := w.newBrowser()
+	clara.post(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	for _, path := range []string{"/circle/name", "/circle/name/forget"} {
+		body, _ := clara.post(path, "way", "none", "domain", "hens.example.org", "password", testPassword)
+		if assertContains(t, body, "Ask somebody who keeps a box."); w.publicDomain.settings != nil {
+			t.Error("she set it")
+		}
+	}
+	body, _ := w.newLoggedInBrowser("ben").post("/circle/name/visitors", "serve", "no")
+	if assertContains(t, body, "This is somebody else’s box."); w.publicDomain.visitorsDisabled {
+		t.Error("he switched it off")
+	}
+}
+
+// TestLogin_OffersPasskeysOnlyOverHTTPS: at home, unencrypted, no browser has them.
+func TestLogin_OffersPasskeysOnlyOverHTTPS(t *testing.T) {
+	w, _ := newTwoHouseEnv(t)
+	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
+	for _, encrypted := range []bool{false, true} {
+		r := httptest.NewRequest("GET", "/login", nil)
+		r.Host = "mill-lane.local"
+		if encrypted {
+			r.TLS = &tls.ConnectionState{}
+		}
+		recorder := httptest.NewRecorder()
+		w.server.ServeHTTP(recorder, r)
+		if got := strings.Contains(recorder.Body.String(), `href="/passkey"`); got != encrypted {
+			t.Errorf("encrypted %v: offered %v", encrypted, got)
+		}
+	}
+}

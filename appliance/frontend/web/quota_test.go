@@ -1,0 +1,58 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"redhen/appliance/files/space"
+)
+
+func checkFitsTerabyte(_ context.Context, size int64) error {
+	if size > 1e12 {
+		return space.ErrFull
+	}
+	return nil
+}
+
+func TestUpload_RejectedEarlyWithoutFreeSpace(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	if a, code := b.post("/upload/ada/film?size=2000000000000"); code != http.StatusInsufficientStorage || strings.Contains(a, `"again"`) {
+		t.Errorf("in pieces: %d %+v", code, a)
+	}
+	fs := space.New(space.Config{Store: w.spaceStore("ada"), CheckFreeSpace: checkFitsTerabyte})
+	for announced, expected := range map[int64]int64{2e12: 0, -1: 2e12} {
+		if _, err := fs.Put(t.Context(), "/film", space.WithSizeHint(http.NoBody, expected), space.PutOptions{Size: announced}); !errors.Is(err, space.ErrFull) {
+			t.Errorf("by a program, with length %d: %v", announced, err)
+		}
+	}
+	r := httptest.NewRequest("POST", "/files/ada?do=upload", nil)
+	r.Header.Set("Content-Type", "multipart/form-data; boundary=x")
+	r.Header.Set("Origin", "http://"+b.host)
+	r.ContentLength = 2e12
+	assertContains(t, b.readBody(b.do(r)), "There is no room left for this.")
+}
+
+func TestBoxSettings_WarnAboutLastCopy(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	body, _ := b.get("/box")
+	assertContains(t, body, "Without your box, only Oak Street would keep these files.")
+	body, _ = b.post("/box", "given", "")
+	assertContains(t, body, "Only Oak Street keeps the files of Ben", "Mill Lane refuses", "Tick them again")
+	body, _ = b.get("/box")
+	assertContains(t, body, "Only Oak Street keeps these files.")
+}
+
+func TestQuota_StoredButUnconfirmedAtLevelOne(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	b.post("/box", "hold", "ben", "given", "2", "confirm", "yes")
+	body, _ := b.post("/box/room")
+	assertContains(t, body, "That waits until")
+	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 2e9 || settings.QuotaConfirmed {
+		t.Errorf("%+v, %v", settings, err)
+	}
+}

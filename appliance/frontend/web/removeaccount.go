@@ -1,0 +1,33 @@
+package web
+
+import "redhen/appliance/frontend/page"
+
+// handleRemoveAccountPage asks a keeper whether somebody's account is to end.
+func (q *request) handleRemoveAccountPage() error { return q.renderRemoveAccount(q.NewForm()) }
+
+func (q *request) renderRemoveAccount(f *page.Form) error { return q.renderAccountAdmin("end", f) }
+
+// handleRemoveAccount ends an account, once the keeper has typed its name and proved to be at this screen.
+func (q *request) handleRemoveAccount() error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	acc, ok := q.targetAccount()
+	if !q.IsKeeper() || !ok || !f.Require("login-name", "password") {
+		return q.renderRemoveAccount(f)
+	}
+	if f.Get("login-name") != acc.Name {
+		f.AddError("login-name", "end.name", "login", acc.Name)
+		return q.renderRemoveAccount(f)
+	}
+	if err := q.confirmPassword(f); err != nil {
+		return q.RenderFormError(f, err, q.renderRemoveAccount, "password")
+	}
+	name := q.displayName(acc)
+	if err := q.cfg.Circle.RemoveAccount(q.R.Context(), acc.Name); err != nil {
+		return q.RenderFormError(f, err, q.renderRemoveAccount, "login-name")
+	}
+	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("end.done", "name", name)})
+	return nil
+}

@@ -1,0 +1,80 @@
+package web
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestInviteUser_DetectsDuplicateName: whoever has an account, or is invited, is not made anew by
+// mistake; and another person of that name is let in all the same.
+func TestInviteUser_DetectsDuplicateName(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := b.post("/invite/person", "person", "Clara Müller-Höß")
+	path := extractLinkPath(t, body, "/welcome/")
+
+	body, _ = b.post("/invite/person", "person", "clara mueller")
+	assertContains(t, body, "Clara Müller-Höß is invited already, until ", "Make it anew")
+	body, _ = b.post("/invite/person", "person", "Clara Müller-Höß", "instead", textBetween(body, `name="instead" value="`, `"`))
+	again := extractLinkPath(t, body, "/welcome/")
+	if _, code := w.newBrowser().get(path); code != 410 {
+		t.Errorf("the first invitation holds still: %d", code)
+	}
+	w.newBrowser().post(again, "person", "Clara Müller-Höß", "login", "cm", "password", testPassword)
+
+	body, _ = b.post("/invite/person", "person", "Clara Müller-Höß")
+	assertContains(t, body, "Clara Müller-Höß has an account, since ", "Did they forget their password?", `href="/circle/help?who=cm"`)
+	if open, err := w.Invitations(); err != nil || len(open) != 0 {
+		t.Fatalf("%d invitations, %v", len(open), err)
+	}
+	body, _ = b.post("/invite/person", "person", "Ada Brown", "another", "Clara Müller-Höß")
+	assertContains(t, body, "That is you.")
+	body, _ = b.post("/invite/person", "person", "Clara Müller-Höß", "another", "Clara Müller-Höß")
+	w.newBrowser().post(extractLinkPath(t, body, "/welcome/"), "person", "Clara Müller-Höß", "login", "clara2", "password", testPassword)
+
+	body, _ = b.get("/circle")
+	assertContains(t, body, "Clara Müller-Höß (cm)", "Clara Müller-Höß (clara2)", "<strong>Ada Brown</strong>")
+	for _, page := range []string{"help", "end"} {
+		body, _ = b.get("/circle/" + page + "?who=clara2")
+		assertContains(t, body, "Clara Müller-Höß (clara2)</h1>")
+	}
+	body, _ = b.get("/box")
+	assertContains(t, body, "Clara Müller-Höß (clara2)")
+	body, _ = b.post("/circle/help", "who", "cm", "password", testPassword)
+	body, _ = w.newLoggedInBrowser("clara2").get(extractLinkPath(t, body, "/reset/"))
+	assertContains(t, body, "This is for Clara Müller-Höß, and Clara Müller-Höß (clara2) is logged in here.")
+	second := w.newBrowser()
+	body, _ = second.post("/login", "login", "Clara", "password", testPassword)
+	if assertContains(t, body, "always works", "do not belong together"); strings.Contains(body, "clara2") {
+		t.Error("a stranger reads login names")
+	}
+	if _, code := second.post("/login", "login", "clara2", "password", testPassword); code != 200 || second.path != "/" {
+		t.Errorf("the login name leads to %s, %d", second.path, code)
+	}
+}
+
+// TestPasswordReset_WarnsAboutLastSigningKeeper: once the others lost their keys with forgotten
+// passwords, the last one is warned.
+func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	body, _ := b.get("/circle/help?who=ben")
+	assertContains(t, body, "another keeper can still say so.")
+	if err := w.ResetPassword(t.Context(), "ada", "quite another one"); err != nil {
+		t.Fatal(err)
+	}
+	b = w.newBrowser()
+	b.post("/login", "login", "ada", "password", "quite another one ") // with the space of a phone
+	body, _ = b.get("/circle/help?who=ben")
+	assertContains(t, body, "nobody else has it now.")
+	if strings.Contains(body, "another keeper can still say so") {
+		t.Error("a keeper without a key is promised")
+	}
+}
+
+// TestJoinDecision_ReportsAlreadyJoined: the second of two phones that say yes hears that it worked.
+func TestJoinDecision_ReportsAlreadyJoined(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	body, _ := b.post("/invite/box/answer", "which", string(testBoxKey(2).BoxID()), "say", "yes")
+	assertContains(t, body, "Olive is in already.")
+}

@@ -1,0 +1,42 @@
+package web
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/sharelink"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// shareLinkNode is the node as links ask it.
+type shareLinkNode struct{ *fakeNode }
+
+func (shareLinkNode) AgreedTime() time.Time         { return time.Now() }
+func (shareLinkNode) Barrier(context.Context) error { return nil }
+
+func TestShareLinks_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	cfg := w.server.cfg
+	cfg.Albums = new(album.New(w.node, nil))
+	cfg.ShareLinks.Links = sharelink.New(sharelink.Config{Node: shareLinkNode{w.node}, RevocationsFile: filepath.Join(t.TempDir(), "ended"), Logger: slog.New(slog.DiscardHandler)})
+	server, err := New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	*w.server = *server
+	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
+	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+	asked, _ := b.get("/links/ask")
+	sent, _ := b.post("/links/ask", "title", "Wedding")
+	for _, body := range []string{asked, sent} {
+		assertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		if strings.Contains(body, "Make the link") {
+			t.Error("a link is offered")
+		}
+	}
+}

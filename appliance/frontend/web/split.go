@@ -1,0 +1,28 @@
+package web
+
+import "redhen/appliance/health/status"
+
+// isOutOfCircle reports whether this box has parted from its circle, or was called stolen.
+func (s *Server) isOutOfCircle() bool {
+	return s.splitPages != nil && s.cfg.CircleSplits.Exclusion() != nil
+}
+
+// splitCards are what partings ask of whoever looks.
+func (q *request) splitCards() (list []actionCard) {
+	if q.splitPages == nil {
+		return nil
+	}
+	for _, c := range q.splitPages.ActionCards(q.Request) {
+		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, faultCode: status.CodeDeparted})
+	}
+	return list
+}
+
+// canChooseSplitSide reports whether the person can choose a side of a parting.
+func (q *request) canChooseSplitSide() bool {
+	if q.splitPages == nil {
+		return false
+	}
+	s, ok := q.cfg.CircleSplits.SplitForUser(q.User.Account)
+	return ok && len(s.RemoteBoxes) > 0
+}

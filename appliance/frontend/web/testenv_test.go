@@ -1,0 +1,469 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"mime/multipart"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/pair"
+	"redhen/provision/roster"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/storage/kv"
+)
+
+const testPassword = "three brown hens"
+
+// testEnv is a box with its pages: the real circle, accounts and status over a
+// directory in memory, and no other box.
+type testEnv struct {
+	*circle.Circle
+	t              testing.TB
+	key            ident.Key
+	node           *fakeNode
+	server         *Server
+	inviter        *fakeInviter
+	stores         map[string]*spacetest.Store
+	now            func() time.Time
+	offlineBoxes   map[ident.BoxID]bool
+	peerLinks      []p2p.Link
+	nearbyBoxes    []ident.BoxID
+	unclaimedBoxes []netip.Addr
+	// joinFunc stands for the other boxes.
+	joinFunc     func(ctx context.Context, progress func(pair.JoinProgress)) error
+	previewFunc  func() (pair.TicketPreview, error)
+	maintenance  *fakeMaintenance
+	hasLeft      atomic.Bool // the box has left its circle
+	accounts     *account.Authenticator
+	publicDomain *fakePublicDomain
+	freeDomain   *fakeFreeDomainProvider
+}
+
+// fakeNode is a raftnode without raft.
+type fakeNode struct {
+	key ident.Key
+
+	mu           sync.Mutex // guards what follows
+	machine      circlestate.StateMachine
+	state        *kv.Layer
+	appliedIndex uint64
+	partitioned  bool // nothing is decided
+	takeOver     func(lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error
+	statusesFunc func() []raftnode.Status
+}
+
+func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return fn(n.machine.View(n.state))
+}
+
+func (n *fakeNode) Partitioned() bool { return false } // as in the first seconds
+
+func (n *fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.partitioned {
+		return circlestate.Outcome{}, raftnode.ErrPartitioned
+	}
+	n.appliedIndex++
+	if c.ID == ([16]byte{}) {
+		copy(c.ID[:], fmt.Sprintf("%016d", n.appliedIndex))
+	}
+	c.Proposer, c.Time = n.key.BoxID(), time.Now().UnixMilli()
+	return n.machine.Apply(n.state, n.appliedIndex, c)
+}
+
+func (n *fakeNode) Bootstrap(ctx context.Context, f circlestate.CreateCircle) error {
+	out, err := n.ProposeCommand(ctx, circlestate.Command{CreateCircle: &f})
+	if err == nil && out.Code != circlestate.Done {
+		err = fmt.Errorf("found: %s", out.Code)
+	}
+	return err
+}
+
+func (n *fakeNode) Join(context.Context, ident.ReplicaID, []ident.BoxID) error { return nil }
+
+func (n *fakeNode) InitialReplicas(ident.ShardID, ident.AccountID, int) ([]circle.Replica, error) {
+	return []circle.Replica{{ID: 1, Box: n.key.BoxID(), Role: placement.Voter}}, nil
+}
+
+func (n *fakeNode) TakeOver(_ context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
+	if n.takeOver != nil {
+		return n.takeOver(lost, sign)
+	}
+	return raftnode.ErrQuorumRemains
+}
+
+// commitTakeover is a takeOver that the circle hears of.
+func (n *fakeNode) commitTakeover(_ []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
+	var change roster.Change
+	err := n.ViewCircleState(func(v circlestate.View) (err error) {
+		change, err = sign(v)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	out, err := n.ProposeCommand(context.Background(), circlestate.Command{Takeover: &circlestate.Takeover{Change: change, Replica: 1000}})
+	if err == nil && out.Code != circlestate.Done {
+		err = fmt.Errorf("take over: %s", out.Code)
+	}
+	return err
+}
+
+func (n *fakeNode) CircleChanged() <-chan struct{} { return nil }
+
+func (n *fakeNode) CircleStatus(context.Context) ([]raftnode.Status, error) {
+	return n.statusesFunc(), nil
+}
+
+// fakeInviter is where boxes of the test wait.
+type fakeInviter struct {
+	*pair.Inviter
+
+	mu        sync.Mutex // guards waiting and said
+	pending   []pair.PendingJoin
+	decisions []string
+}
+
+func (d *fakeInviter) PendingJoins() []pair.PendingJoin {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.pending
+}
+
+func (d *fakeInviter) Approve(_ context.Context, box ident.BoxID) error {
+	return d.recordDecision("yes", box)
+}
+func (d *fakeInviter) Reject(box ident.BoxID) error { return d.recordDecision("no", box) }
+
+func (d *fakeInviter) recordDecision(decision string, box ident.BoxID) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.pending) == 0 || d.pending[0].Box != box {
+		return pair.ErrNotPending
+	}
+	d.decisions, d.pending = append(d.decisions, decision), nil
+	return nil
+}
+
+func testBoxKey(n int) ident.Key {
+	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{byte(n)}, 32))
+	if err != nil {
+		panic(err)
+	}
+	return k
+}
+
+func newTestEnv(t testing.TB) *testEnv { return newTestEnvWith(t, func(*Config) {}) }
+
+// newTestEnvWith is one whose pages are set up otherwise.
+func newTestEnvWith(t testing.TB, change func(*Config)) *testEnv {
+	t.Helper()
+	w := &testEnv{t: t, key: testBoxKey(1), stores: map[string]*spacetest.Store{}, now: time.Now, offlineBoxes: map[ident.BoxID]bool{}}
+	w.node = &fakeNode{key: w.key, state: kv.NewLayer(kv.EmptyReader{})}
+	w.node.statusesFunc = w.simulatedStatuses
+	host, err := p2p.New(p2p.Config{Key: w.key, ListenIP: netip.MustParseAddr("127.0.0.1")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { host.Close() })
+	hasher := account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})
+	log := slog.New(slog.DiscardHandler)
+	clock := func() time.Time { return w.now() }
+	accounts, err := account.New(account.Config{Now: clock, Key: w.key, CircleState: w.node, Hasher: hasher, Logger: log})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Circle, err = circle.New(circle.Config{Key: w.key, Dir: t.TempDir(), Node: w.node, Host: host, Accounts: accounts, Hasher: hasher, Logger: log})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.accounts = accounts
+	w.maintenance, w.publicDomain, w.freeDomain = &fakeMaintenance{env: w}, &fakePublicDomain{}, &fakeFreeDomainProvider{}
+	w.inviter = &fakeInviter{Inviter: w.Circle.Inviter()}
+	monitor, err := status.New(status.Config{Box: w.key.BoxID(), Node: w.node, ReportMaxAge: time.Nanosecond, Links: func() []p2p.Link { return w.peerLinks }, LANBoxes: func() []ident.BoxID { return w.nearbyBoxes }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := Config{
+		Box: w.key.BoxID(), Circle: w, Inviter: w.inviter, Sessions: accounts, Status: monitor, Spaces: w, Trash: w.newTrash(),
+		Rejoins: w.maintenance, Maintenance: MaintenanceConfig{Drills: w.maintenance, Scrubber: w.maintenance, Updates: w.maintenance, Disks: &w.maintenance.disks, PublicDHT: w.maintenance, FactoryReset: w.maintenance}, PublicDomain: w.publicDomain, FreeDomain: w.freeDomain, UnclaimedBoxes: func(context.Context) []netip.Addr { return w.unclaimedBoxes },
+		ClaimGuard: NewClaimPolicy("hen-and-egg", 15*time.Minute, nil), HostNames: func() []string { return []string{"mill-lane.local"} }, Now: clock, Logger: log,
+	}
+	change(&cfg)
+	w.server, err = New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+// Join implements Founder without a network.
+func (w *testEnv) Join(ctx context.Context, _ string, _ circle.BoxLocation, _ circle.UserDetails, progress func(pair.JoinProgress)) error {
+	return w.joinFunc(ctx, progress)
+}
+
+// PreviewTicket implements Founder without a network.
+func (w *testEnv) PreviewTicket(context.Context, string) (pair.TicketPreview, error) {
+	return w.previewFunc()
+}
+
+// Partitioned implements People: while nothing is decided, nothing new is heard either.
+func (w *testEnv) Partitioned() bool { return w.node.partitioned }
+
+// SpaceNames implements Spaces.
+func (w *testEnv) SpaceNames(_ context.Context, id ident.AccountID) ([]string, error) {
+	accounts, err := w.Accounts()
+	for _, a := range accounts {
+		if a.ID == id {
+			return []string{a.Name}, nil
+		}
+	}
+	return nil, err
+}
+
+// Space implements Spaces.
+func (w *testEnv) Space(ctx context.Context, id ident.AccountID, name string) (*space.FS, error) {
+	names, err := w.SpaceNames(ctx, id)
+	if err != nil || len(names) == 0 || names[0] != name {
+		return nil, space.ErrNotFound
+	}
+	return space.New(space.Config{Store: w.spaceStore(name), Account: id, CheckFreeSpace: checkFitsTerabyte}), nil
+}
+
+func (w *testEnv) spaceStore(name string) *spacetest.Store {
+	s := w.stores[name]
+	if s == nil {
+		s = spacetest.New(w.t)
+		s.DurableCopies = 2
+		w.stores[name] = s
+	}
+	return s
+}
+
+// createCircle makes the box ada's, in the circle Riverside.
+func (w *testEnv) createCircle() {
+	w.t.Helper()
+	err := w.Create(context.Background(), "Riverside", circle.BoxLocation{House: "Mill Lane", Box: "Mabel"}, circle.UserDetails{Login: "ada", FullName: "Ada Brown", Password: testPassword})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+// admitBox lets in a box of another house, whose keeper is new.
+func (w *testEnv) admitBox(n int, house, box, login, name string) {
+	w.t.Helper()
+	hasher := account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 64})
+	acc, err := hasher.NewKeeperAccount(context.Background(), login, name, testPassword)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	acc.Space = ident.ShardID(100 + n)
+	first, _ := w.node.InitialReplicas(acc.Space, acc.ID, 0) // it never fails
+	out, err := w.node.ProposeCommand(context.Background(), circlestate.Command{AdmitBox: &circlestate.AdmitBox{
+		Account: &acc, Space: &circlestate.SpaceSpec{Space: circlestate.Space{ID: acc.Space, Name: login, Owner: acc.ID}, Replicas: first},
+		Change: roster.NewAdmit(roster.AdmitBody{
+			Circle: w.Roster().Circle(), Inviter: w.key.BoxID(), Box: testBoxKey(n).BoxID(), BoxName: box,
+			House: ident.HouseID(fmt.Sprintf("%016x", n)), HouseName: house, Keeper: acc.ID, KeeperKey: acc.KeeperKey,
+			Time: time.Now().UnixMilli(),
+		}, w.key, testBoxKey(n)),
+	}})
+	if err != nil || out.Code != circlestate.Done {
+		w.t.Fatalf("admit: %q, %v", out.Code, err)
+	}
+}
+
+// simulatedStatuses is what the boxes would say while all is well.
+func (w *testEnv) simulatedStatuses() []raftnode.Status {
+	now := time.Now().UnixMilli()
+	own := raftnode.Status{Box: w.key.BoxID(), Time: now, ChunkBytes: 5_230_000_000}
+	list := []raftnode.Status{own}
+	var members []raftnode.MemberStatus
+	for i, b := range w.Roster().Members() {
+		members = append(members, raftnode.MemberStatus{Replica: ident.ReplicaID(i + 1), Box: b.ID, Voter: true, Online: !w.offlineBoxes[b.ID], ProgressKnown: true})
+		switch {
+		case w.offlineBoxes[b.ID]:
+			list[0].Boxes = append(list[0].Boxes, raftnode.BoxStatus{Box: b.ID, LastSeen: now - 2*3600_000})
+		case b.ID != own.Box:
+			list[0].Boxes = append(list[0].Boxes, raftnode.BoxStatus{Box: b.ID, Online: true, OnlineSince: now - 3600_000, LastSeen: now})
+			list = append(list, raftnode.Status{Box: b.ID, Time: now, ChunkBytes: 5_230_000_000})
+		}
+	}
+	shards := []ident.ShardID{ident.CircleShard}
+	accounts, _ := w.Accounts() // a fault shows as a missing space
+	for _, a := range accounts {
+		shards = append(shards, a.Space)
+	}
+	for _, id := range shards {
+		list[0].Shards = append(list[0].Shards, raftnode.ShardStatus{Shard: id, IsLeader: true, Term: 2, Members: members})
+	}
+	return list
+}
+
+// newPageRequest is one for the parts of pages.
+func (w *testEnv) newPageRequest(method, path string) *page.Request {
+	return w.server.renderer.NewRequest(httptest.NewRecorder(), httptest.NewRequest(method, path, nil))
+}
+
+// homeClientAddr is the address from which forms are sent.
+const homeClientAddr = "192.168.1.5:4711"
+
+// testBrowser is a person's browser: it keeps cookies and follows redirects.
+type testBrowser struct {
+	t              testing.TB
+	env            *testEnv
+	host           string
+	cookies        map[string]string
+	path           string   // where it is
+	remoteAddr     string   // its address; empty: one that no network here has
+	formRemoteAddr string   // the address from which it sends forms; empty: homeClientAddr
+	referer        string   // of the forms that it sends
+	uploadFields   []string // pairs that are sent beside a file
+}
+
+func (env *testEnv) newBrowser() *testBrowser {
+	return &testBrowser{t: env.t, env: env, host: "192.168.1.20", cookies: map[string]string{}}
+}
+
+// newLoggedInBrowser is a browser of somebody who has logged in.
+func (w *testEnv) newLoggedInBrowser(login string) *testBrowser {
+	w.t.Helper()
+	b := w.newBrowser()
+	if body, code := b.post("/login", "login", login, "password", testPassword); code != http.StatusOK {
+		w.t.Fatalf("log in: %d: %s", code, body)
+	}
+	return b
+}
+
+func (b *testBrowser) do(r *http.Request) *http.Response {
+	r.Host = b.host
+	for name, value := range b.cookies {
+		r.AddCookie(&http.Cookie{Name: name, Value: value})
+	}
+	recorder := httptest.NewRecorder()
+	b.env.server.ServeHTTP(recorder, r)
+	res := recorder.Result()
+	for _, c := range res.Cookies() {
+		b.cookies[c.Name] = c.Value
+	}
+	return res
+}
+
+// get opens a page, following redirects, and returns its text and status.
+func (b *testBrowser) get(path string) (string, int) { return b.navigate(path, false) }
+
+// navigate is get, after a form or not: a browser does not follow a form to another host name,
+// since form-action 'self' holds for all redirects on its way (CSP Level 3 §6.4.2).
+func (b *testBrowser) navigate(path string, afterForm bool) (string, int) {
+	b.t.Helper()
+	for range 5 {
+		if u, err := url.Parse(path); err == nil && u.Host != "" {
+			if afterForm && u.Host != b.host {
+				b.t.Fatalf("a form at %s leads to %s, where no browser goes", b.host, path)
+			}
+			b.host, path = u.Host, u.RequestURI()
+		}
+		b.path = path
+		r := httptest.NewRequest("GET", path, nil)
+		if b.remoteAddr != "" {
+			r.RemoteAddr = b.remoteAddr
+		}
+		res := b.do(r)
+		if res.StatusCode != http.StatusSeeOther {
+			return b.readBody(res), res.StatusCode
+		}
+		path = res.Header.Get("Location")
+	}
+	b.t.Fatalf("%s: redirects for ever", path)
+	return "", 0
+}
+
+func (b *testBrowser) readBody(res *http.Response) string {
+	text, err := io.ReadAll(res.Body)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return string(text)
+}
+
+// post sends a form as a browser does, and returns the page that follows.
+func (b *testBrowser) post(path string, pairs ...string) (string, int) {
+	values := url.Values{}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		values.Add(pairs[i], pairs[i+1])
+	}
+	return b.submit(path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
+}
+
+// upload sends files, given as pairs of name and content.
+func (b *testBrowser) upload(path, field string, pairs ...string) (string, int) {
+	var body bytes.Buffer
+	mw := multipart.NewWriter(&body)
+	for i := 0; i+1 < len(b.uploadFields); i += 2 {
+		mw.WriteField(b.uploadFields[i], b.uploadFields[i+1])
+	}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		part, err := mw.CreateFormFile(field, pairs[i])
+		if err != nil {
+			b.t.Fatal(err)
+		}
+		io.WriteString(part, pairs[i+1])
+	}
+	mw.Close()
+	return b.submit(path, mw.FormDataContentType(), &body)
+}
+
+func (b *testBrowser) submit(path, contentType string, body io.Reader) (string, int) {
+	r := httptest.NewRequest("POST", path, body)
+	r.RemoteAddr = cmp.Or(b.formRemoteAddr, homeClientAddr)
+	r.Header.Set("Referer", b.referer)
+	r.Header.Set("Content-Type", contentType)
+	r.Header.Set("Origin", "http://"+b.host)
+	res := b.do(r)
+	if res.StatusCode == http.StatusSeeOther {
+		return b.navigate(res.Header.Get("Location"), true)
+	}
+	b.path = path
+	return b.readBody(res), res.StatusCode
+}
+
+func newSingleBoxEnv(t *testing.T) (*testEnv, *testBrowser) {
+	t.Helper()
+	w := newTestEnv(t)
+	w.createCircle()
+	return w, w.newLoggedInBrowser("ada")
+}
+
+// textBetween returns what stands between two texts.
+func textBetween(s, from, to string) string {
+	_, rest, _ := strings.Cut(s, from)
+	got, _, _ := strings.Cut(rest, to)
+	return got
+}
+
+// Barrier implements circle.Node: the state in memory is always current.
+func (*fakeNode) Barrier(context.Context) error { return nil }

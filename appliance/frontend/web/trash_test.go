@@ -1,0 +1,221 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/files/trash"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/manifest"
+)
+
+const testPhotoContent = "a hen in the sun"
+
+// fixedTrashStore is a space in which all that was removed is testPhotoContent.
+type fixedTrashStore struct{ *spacetest.Store }
+
+func (fixedTrashStore) EstimatePurge(_ context.Context, nodes []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
+	c := manifest.Content{Size: int64(len(testPhotoContent)), Inline: []byte(testPhotoContent)}
+	return []manifest.Fingerprint{c.Fingerprint()}, int64(len(nodes)) * 3e6, nil
+}
+
+func (w *testEnv) newTrash() trash.Purger {
+	return trash.Purger{Circle: w.node, Now: time.Now, OpenStore: func(s circlestate.Space) trash.Store { return fixedTrashStore{w.spaceStore(s.Name)} }}
+}
+
+func (w *testEnv) mustCommit(c circlestate.Command) {
+	w.t.Helper()
+	if out, err := w.node.ProposeCommand(w.t.Context(), c); err != nil || out.Code != circlestate.Done {
+		w.t.Fatalf("%q, %v", out.Code, err)
+	}
+}
+
+// newEnvWithTrash is Ada, who has removed two photos, at level 2.
+func newEnvWithTrash(t *testing.T) (*testEnv, *testBrowser) {
+	w, b := newSingleBoxEnv(t)
+	for _, name := range []string{"egg.jpg", "hen.jpg"} {
+		b.upload("/files/ada?do=upload", "files", name, testPhotoContent)
+		b.post("/files/ada/" + name + "?do=remove")
+	}
+	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+	return w, b
+}
+
+func extractSeenToken(body string) string {
+	return regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(body)[1]
+}
+
+func TestPurge_DeletesOnlyConfirmedFiles(t *testing.T) {
+	_, b := newEnvWithTrash(t)
+	list, _ := b.get("/removed/ada")
+	one := "/removed/ada/" + nodeFieldPattern.FindStringSubmatch(list)[1]
+	assertContains(t, list, one, "/removed/ada/all")
+	all, _ := b.get("/removed/ada/all")
+	assertContains(t, all, "Remove both for good?", "“egg.jpg”", "This frees about 6")
+	ask, _ := b.get(one)
+	body, _ := b.post(one, "seen", extractSeenToken(ask))
+	assertContains(t, body, "is removed for good.", "Bring back")
+	body, _ = b.post(one, "seen", extractSeenToken(ask))
+	assertContains(t, body, "not among the removed files any more")
+
+	b.upload("/files/ada?do=upload", "files", "later.txt", "x")
+	b.post("/files/ada/later.txt?do=remove")
+	all, _ = b.post("/removed/ada/all", "seen", extractSeenToken(all))
+	assertContains(t, all, "Nothing was removed for good", "“later.txt”")
+	body, _ = b.post("/removed/ada/all", "seen", extractSeenToken(all))
+	assertContains(t, body, "2 things are removed for good.", "Nothing here can be brought back.")
+}
+
+func TestPurge_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
+	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
+	b.post("/files/ada/a.txt?do=remove")
+	body, _ := b.post("/removed/ada/all")
+	assertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller", "a.txt", "Bring back")
+	if strings.Contains(body, "/removed/ada/all") {
+		t.Error("it is offered")
+	}
+	if _, code := w.newLoggedInBrowser("ben").get("/removed/ada/all"); code != http.StatusNotFound {
+		t.Errorf("somebody else: %d", code)
+	}
+}
+
+func (w *testEnv) accountID(login string) (id ident.AccountID) {
+	w.node.ViewCircleState(func(v circlestate.View) error {
+		a, _ := v.AccountByName(login)
+		id = a.ID
+		return nil
+	})
+	return id
+}
+
+func TestEventLog_ShowsAutoPurgedFilesOnlyToOwner(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
+	w.mustCommit(circlestate.Command{LogEvent: circlestate.FileEvent{Kind: circlestate.TrashPurgedEarly, Owner: w.accountID("ben"), Names: []string{"films/secret.txt"}, OmittedCount: 3}.ToEvent()})
+	ben := w.newLoggedInBrowser("ben")
+	for his, hers := range map[string]string{"/circle": "/circle", "/removed/ben": "/removed/ada"} {
+		body, _ := ben.get(his)
+		assertContains(t, body, "went for good: “films/secret.txt” and 3 more.")
+		if body, _ = b.get(hers); strings.Contains(body, "secret.txt") {
+			t.Errorf("the keeper reads it at %s", hers)
+		}
+	}
+}
+
+func TestTrash_ShowsSizesAndIncompleteFolders(t *testing.T) {
+	w, b := newEnvWithTrash(t)
+	files, who := w.spaceStore("ada"), w.accountID("ada")
+	write := func(op catalog.Op) {
+		if _, _, err := files.Write(t.Context(), who, op, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(catalog.Op{Kind: catalog.Mkdir, Name: "films"})
+	b.upload("/files/ada/films?do=upload", "files", "a.txt", "a")
+	b.upload("/files/ada/films?do=upload", "files", "b.txt", "b")
+	b.post("/files/ada/films?do=remove")
+	if body, _ := b.get("/removed/ada"); strings.Contains(body, "No longer whole") {
+		t.Error("a whole folder is said to lack files")
+	}
+	for _, p := range files.PurgeCandidates(9) {
+		if p.Name == "films/a.txt" {
+			write(catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{p.Ref}})
+		}
+	}
+	body, _ := b.get("/removed/ada")
+	assertContains(t, body, "No longer whole: one of its files", i18n.English().FormatBytes(int64(len(testPhotoContent)))+" · Removed")
+}
+
+func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
+	w, b := newEnvWithTrash(t)
+	ada, ben := w.accountID("ada"), ident.AccountID("00000000000000bb")
+	first, _ := w.node.InitialReplicas(499, ben, 0)
+	w.mustCommit(circlestate.Command{PutAccount: &circlestate.PutAccount{
+		Account: circlestate.Account{ID: ben, Name: "ben", Space: 499},
+		Space:   &circlestate.SpaceSpec{Space: circlestate.Space{ID: 499, Name: "ben", Owner: ben}, Replicas: first},
+	}})
+	albums := []struct {
+		title, content string
+		right          circlestate.Permission
+		author         ident.AccountID
+		listed, purged bool
+	}{
+		{"Summer", testPhotoContent, circlestate.PermissionManage, ben, true, true},
+		{"Garden", testPhotoContent, circlestate.PermissionAdd, ada, true, true},
+		{"Unticked", testPhotoContent, circlestate.PermissionAdd, ada, true, false},
+		{"Neighbours", testPhotoContent, circlestate.PermissionAdd, ben, true, false},
+		{"Gallery", testPhotoContent, circlestate.PermissionView, ada, true, false},
+		{"Private", testPhotoContent, circlestate.PermissionNone, ada, false, false},
+		{"Foxes", "a fox in the sun", circlestate.PermissionManage, ada, false, false},
+	}
+	fields := []string{"also", "link/0100000000000000", "also", "link/0200000000000000"}
+	for i, a := range albums {
+		s := circlestate.Space{ID: ident.ShardID(500 + i), Name: strings.ToLower(a.title), Title: a.title, Owner: ben}
+		first, _ := w.node.InitialReplicas(s.ID, ben, 0)
+		w.mustCommit(circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: s, Replicas: first}})
+		w.mustCommit(circlestate.Command{SetMember: &circlestate.SetMember{Space: s.ID, Account: ada, Permission: a.right}})
+		w.mustCommit(circlestate.Command{PutLink: &circlestate.PutLink{Link: circlestate.ShareLink{Hash: [32]byte{byte(i + 1)}, Space: s.ID, AllowView: true, CreatedBy: ben}}})
+		fs := space.New(space.Config{Store: w.spaceStore(s.Name), Account: a.author})
+		if _, err := fs.Put(t.Context(), "/best.jpg", strings.NewReader(a.content), space.PutOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		if a.title != "Unticked" {
+			fields = append(fields, "also", s.Name)
+		}
+	}
+	ask, _ := b.get("/removed/ada/all")
+	assertContains(t, ask, "End this link to “Summer”", "Take out of “Garden”", "what stays in an album keeps its room")
+	if n := strings.Count(ask, `name="also"`); n != 4 {
+		t.Errorf("%d offers, want three albums and a link", n)
+	}
+	b.post("/removed/ada/all", append(fields, "seen", extractSeenToken(ask))...)
+	for i, a := range albums {
+		store := w.spaceStore(strings.ToLower(a.title))
+		_, err := store.Stat(t.Context(), "best.jpg")
+		left, _ := store.ListTrash(t.Context(), "", 9)
+		if listed := strings.Contains(ask, a.title); listed != a.listed || (err != nil) != a.purged || len(left) > 0 {
+			t.Errorf("%s: named %v, %v, %d removed files", a.title, listed, err, len(left))
+		}
+		w.node.ViewCircleState(func(v circlestate.View) error {
+			if _, ok := v.ShareLink([32]byte{byte(i + 1)}); ok != (i > 0) {
+				t.Errorf("the link to %s is there: %v", a.title, ok)
+			}
+			return nil
+		})
+	}
+}
+
+var nodeFieldPattern = regexp.MustCompile(`name="node" value="([0-9a-f]+)"`)
+
+func TestTrash_RemoveAndUndo(t *testing.T) {
+	_, b := newSingleBoxEnv(t)
+	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
+	body, _ := b.post("/files/ada/a.txt?do=remove")
+	assertContains(t, body, "“a.txt” is removed. It can come back for 30 days.", "Undo")
+	removed, _ := b.get("/removed/ada")
+	assertContains(t, removed, "a.txt", "by Ada Brown", "Bring back")
+	node := nodeFieldPattern.FindStringSubmatch(removed)
+	if node == nil {
+		t.Fatal("no node")
+	}
+	body, _ = b.post("/files/ada?do=undo", "node", node[1])
+	assertContains(t, body, "“a.txt” is back.")
+	if removed, _ = b.get("/removed/ada"); !strings.Contains(removed, "Nothing here can be brought back") {
+		t.Errorf("still removed: %s", removed)
+	}
+	if _, code := b.post("/files/ada?do=undo", "node", "zz"); code != http.StatusNotFound {
+		t.Errorf("a node of nothing: %d", code)
+	}
+}

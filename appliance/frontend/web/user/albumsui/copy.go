@@ -1,0 +1,195 @@
+package albumsui
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/provision/ident"
+)
+
+const (
+	// copyWaitTimeout is how long a page waits for files to be put in; then that goes on without it.
+	copyWaitTimeout = 4 * time.Second
+	// failedJobTTL is how long pages tell of one that went wrong after that.
+	failedJobTTL = time.Hour
+	// maxCopyJobsPerUser is how many of them one person may have under way.
+	maxCopyJobsPerUser = 8
+)
+
+// copyJob is the putting of files into an album, or out of one.
+type copyJob struct {
+	page.Job[album.CopyResult]
+	user             ident.AccountID
+	spaceName, title string // of the album; no name: of several
+	startedAt        time.Time
+}
+
+// copyJobList are those that are under way, or went wrong when nobody waited any more.
+type copyJobList struct {
+	mu   sync.Mutex // guards list
+	jobs []*copyJob
+}
+
+// add takes one, unless its person has too many. It takes the place of those about the same album that went wrong.
+func (all *copyJobList) add(e *copyJob) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	running := 0
+	all.jobs = slices.DeleteFunc(all.jobs, func(old *copyJob) bool {
+		d, _ := old.Snapshot()
+		if d.Running && old.user == e.user {
+			running++
+		}
+		return d.Started && !d.Running && (d.Err == nil || e.startedAt.Sub(old.startedAt) > failedJobTTL || old.user == e.user && old.spaceName == e.spaceName)
+	})
+	if running < maxCopyJobsPerUser {
+		all.jobs = append(all.jobs, e)
+	}
+	return running < maxCopyJobsPerUser
+}
+
+func (all *copyJobList) remove(e *copyJob) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.jobs = slices.DeleteFunc(all.jobs, func(old *copyJob) bool { return old == e })
+}
+
+// statusMessages tells of those of whoever asks: about one album, or about all.
+func (all *copyJobList) statusMessages(q *page.Request, name string) (messages []page.Flash) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, e := range all.jobs {
+		switch d, _ := e.Snapshot(); {
+		case e.user != q.User.Account || name != "" && e.spaceName != name:
+		case d.Running:
+			messages = append(messages, page.Flash{Text: q.Translate("album.putting", "title", e.title)})
+		case d.Err != nil && q.MonotonicNow().Sub(e.startedAt) < failedJobTTL:
+			messages = append(messages, copyFailedMessage(q, e.title, d.Err))
+		}
+	}
+	return messages
+}
+
+func copyFailedMessage(q *page.Request, title string, cause error) page.Flash {
+	t := space.ExplainErrorIn(q.Translator, cause)
+	return page.Flash{IsError: true, Text: q.Translate("album.broke", "title", title), Details: []string{t.Problem + " " + t.Advice, q.Translate("album.broke.again")}}
+}
+
+// runCopyJob has work done, which goes on when the browser leaves. If it ends soon, the person is led to
+// next with its note; else to a page that tells how it goes on.
+func (q *pageRequest) runCopyJob(a album.Album, work func(context.Context) (album.CopyResult, error), next string, successMessage func(album.CopyResult) page.Flash) error {
+	e := &copyJob{user: q.User.Account, spaceName: a.Name, title: a.Title, startedAt: q.MonotonicNow()}
+	if !q.copyJobs.add(e) {
+		return space.ErrTooManyUploads
+	}
+	started := e.Start(q.Request, album.CopyResult{}, func(ctx context.Context, update func(func(*album.CopyResult))) error {
+		count, err := work(ctx)
+		count.DestPaths = nil // they may be many
+		update(func(c *album.CopyResult) { *c = count })
+		return err
+	})
+	timeout := time.NewTimer(copyWaitTimeout)
+	defer timeout.Stop()
+	d, changed := e.Snapshot()
+	for ; d.Running; d, changed = e.Snapshot() {
+		select {
+		case <-changed:
+		case <-timeout.C:
+			q.Redirect(stringIf(a.Name == "", "/albums", "/albums/"+a.Name))
+			return nil
+		}
+	}
+	q.copyJobs.remove(e)
+	switch {
+	case !started:
+		return context.Canceled
+	case d.Err != nil:
+		q.RedirectFlash(next, copyFailedMessage(q.Request, a.Title, d.Err))
+	default:
+		q.RedirectFlash(next, successMessage(d.Progress))
+	}
+	return nil
+}
+
+// copyWithThumbnails is album.CopyFiles, and the prints go along: some at a time, so that the first are seen while the rest come.
+func (p *Pages) copyWithThumbnails(ctx context.Context, to *space.FS, dir string, from *space.FS, paths []string) (all album.CopyResult, _ error) {
+	for batch := range slices.Chunk(paths, 64) {
+		count, err := album.CopyFiles(ctx, to, dir, from, batch...)
+		for src, dst := range count.DestPaths {
+			p.photoPages.Library.CopyThumbnail(ctx, from, src, to, dst)
+		}
+		if all.Copied, all.Skipped = all.Copied+count.Copied, all.Skipped+count.Skipped; err != nil {
+			return all, err
+		}
+	}
+	return all, nil
+}
+
+// copySelectionIn puts what was chosen into the album, which may just have been made for it.
+func (a *albumRequest) copySelectionIn(c fileSelection, created bool) error {
+	if a.fs.ReadOnly() {
+		return space.ErrReadOnly
+	}
+	p, to := a.Pages, a.fs
+	work := func(ctx context.Context) (album.CopyResult, error) {
+		return p.copyWithThumbnails(ctx, to, "/", c.fs, c.expandedPaths)
+	}
+	return a.runCopyJob(a.Album, work, filesui.NewAlbumLink(a.Album).URL, func(count album.CopyResult) page.Flash {
+		switch {
+		case created && len(a.Members) > 1:
+			return page.Flash{Text: a.Translate("album.made.shown", "title", a.Title)}
+		case created:
+			return page.Flash{Text: a.Translate("album.made", "title", a.Title)}
+		case count.Copied == 0:
+			return page.Flash{Text: a.Translate("album.put.same", "title", a.Title)}
+		}
+		return page.Flash{Text: a.Translate("album.put", "title", a.Title)}
+	})
+}
+
+// handleCopyToOwnFiles puts what was chosen in an album, or "all" of it, among the person's own files.
+func (q *pageRequest) handleCopyToOwnFiles() error {
+	c, err := q.parseSelection()
+	if err != nil {
+		return err
+	}
+	a, err := q.openAlbum(c.spaceName)
+	if err != nil {
+		return err
+	}
+	back := page.SafeRedirectPath(cmp.Or(c.form.Get("back"), filesui.NewAlbumLink(a.Album).URL))
+	if q.R.Form.Has("all") || slices.Contains(c.expandedPaths, "/") {
+		c.expandedPaths = []string{"/"}
+		if c.expandedPaths, _, err = q.expandSingleFolder(c); err != nil {
+			return err
+		}
+	}
+	if len(c.expandedPaths) == 0 {
+		q.RedirectFlash(back, page.Flash{IsError: true, Text: q.Translate("several.none")})
+		return nil
+	}
+	own, err := q.openPersonalSpace()
+	if err != nil {
+		return err
+	}
+	dir, err := own.EnsureFolder(q.R.Context(), stringIf(a.IsSharedFolder, "/", "/Photos/")+a.FolderName)
+	if err != nil {
+		return err
+	}
+	p := q.Pages
+	work := func(ctx context.Context) (album.CopyResult, error) {
+		return p.copyWithThumbnails(ctx, own, dir, c.fs, c.expandedPaths)
+	}
+	return q.runCopyJob(a.Album, work, back, func(count album.CopyResult) page.Flash {
+		n := page.Flash{Text: q.Translate(stringIf(count.Copied > 0, "album.kept", "album.kept.same"), "folder", dir[1:])}
+		n.Link, n.LinkText = escapePath("/files/"+q.User.LoginName+dir), q.Translate("album.kept.look")
+		return n
+	})
+}

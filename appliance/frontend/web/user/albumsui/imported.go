@@ -1,0 +1,153 @@
+package albumsui
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/importer"
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
+	"redhen/provision/text/collation"
+)
+
+// scanImportedAlbums returns the albums that imports noted with a person's photos: their paths, by title.
+func scanImportedAlbums(ctx context.Context, fs *space.FS) (map[string][]string, error) {
+	found := map[string][]string{}
+	for dirs := []string{"/"}; len(dirs) > 0; dirs = dirs[1:] {
+		list, err := fs.List(ctx, dirs[0])
+		if err != nil {
+			return nil, err
+		}
+		for _, info := range list {
+			var titles []string
+			if info.IsDir {
+				dirs = append(dirs, info.Path)
+			} else if photometa.IsPhotoOrVideo(info.Name) {
+				_ = json.Unmarshal(info.Props[importer.AlbumsProp], &titles) // most have none
+			}
+			for _, title := range titles {
+				found[sharedspace.TruncateTitle(title)] = append(found[sharedspace.TruncateTitle(title)], info.Path)
+			}
+		}
+	}
+	delete(found, "")
+	return found, nil
+}
+
+func (q *pageRequest) cachedImportedAlbums(ctx context.Context) (map[string][]string, error) {
+	own, err := q.openPersonalSpace()
+	if err != nil {
+		return nil, err
+	}
+	return q.importedAlbumCache.ListForUser(ctx, own, scanImportedAlbums)
+}
+
+// countUncreatedImports counts the albums of imports whose titles none of a person's albums has.
+func (q *pageRequest) countUncreatedImports(existing []album.Album) (n int) {
+	ctx, cancel := context.WithTimeout(q.R.Context(), cacheWaitTimeout)
+	defer cancel()
+	found, _ := q.cachedImportedAlbums(ctx) // the next look has them
+	for title := range found {
+		if !hasTitle(existing, title) {
+			n++
+		}
+	}
+	return n
+}
+
+func hasTitle(list []album.Album, title string) bool {
+	return slices.ContainsFunc(list, func(a album.Album) bool { return a.Title == title })
+}
+
+type importedAlbumRow struct {
+	Title, PhotoCountText string
+	Exists                bool
+}
+
+func (q *pageRequest) handleImportedAlbumsPage() error {
+	found, err := q.cachedImportedAlbums(q.R.Context())
+	if err != nil {
+		return err
+	}
+	existing, err := q.albums.ListForUser(q.User.Account)
+	if err != nil {
+		return err
+	}
+	var rows []importedAlbumRow
+	for _, title := range slices.SortedFunc(maps.Keys(found), collation.Compare) {
+		rows = append(rows, importedAlbumRow{title, q.Translate("album.count", "n", len(found[title])), hasTitle(existing, title)})
+	}
+	return q.Render("album-brought", page.Page{Title: q.Translate("albums.brought"), ActiveTab: "files", Body: rows, ExtraStylesheet: "albums.css"})
+}
+
+// handleCreateImportedAlbums makes albums of the ticked titles. Nobody else sees them until they are shown.
+func (q *pageRequest) handleCreateImportedAlbums() error {
+	const here = "/albums/brought"
+	if _, err := q.ParseForm(); err != nil {
+		return err
+	}
+	if err := q.albums.CheckCanCommit(); err != nil {
+		return q.redirectWithResult(err, here, "", page.Flash{})
+	}
+	own, err := q.openPersonalSpace()
+	if err != nil {
+		return err
+	}
+	found, err := q.cachedImportedAlbums(q.R.Context())
+	if err != nil {
+		return err
+	}
+	titles := slices.DeleteFunc(slices.Clone(q.R.PostForm["title"]), func(title string) bool { return found[title] == nil })
+	if len(titles) == 0 {
+		q.RedirectFlash(here, page.Flash{IsError: true, Text: q.Translate("several.none")})
+		return nil
+	}
+	p, user := q.Pages, q.User.Account
+	work := func(ctx context.Context) (_ album.CopyResult, err error) {
+		for i := 0; i < len(titles) && err == nil; i++ {
+			err = p.fillPrivateAlbum(ctx, own, user, titles[i], found[titles[i]])
+		}
+		return album.CopyResult{}, err
+	}
+	return q.runCopyJob(album.Album{Title: q.Translate("albums.brought")}, work, "/albums", func(album.CopyResult) page.Flash {
+		return page.Flash{Text: q.Translate("albums.brought.done", "n", len(titles))}
+	})
+}
+
+// fillPrivateAlbum puts photos into the album of a title that the person has to themselves, and makes it if there is none.
+func (p *Pages) fillPrivateAlbum(ctx context.Context, own *space.FS, user ident.AccountID, title string, paths []string) error {
+	a, err := p.findOrCreatePrivateAlbum(ctx, user, title)
+	if err != nil {
+		return err
+	}
+	to, err := p.albums.UserFS(user, a.Name)
+	if err != nil {
+		return err
+	}
+	o, err := p.photoPages.Library.LoadTimeline(ctx, own)
+	if err != nil {
+		return err
+	}
+	_, err = p.copyWithThumbnails(ctx, to, "/", own, photosui.PathsWithCompanions(o, paths))
+	return err
+}
+
+func (p *Pages) findOrCreatePrivateAlbum(ctx context.Context, user ident.AccountID, title string) (album.Album, error) {
+	p.createMu.Lock()
+	defer p.createMu.Unlock()
+	existing, err := p.albums.ListForUser(user)
+	if err != nil {
+		return album.Album{}, err
+	}
+	if i := slices.IndexFunc(existing, func(a album.Album) bool { return a.Title == title && len(a.Members) == 1 }); i >= 0 {
+		return existing[i], nil
+	}
+	return p.albums.CreateAlbum(ctx, user, album.CreateOptions{Title: title})
+}

@@ -1,0 +1,168 @@
+package albumsui
+
+import (
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// userRow is one line of a list of people.
+type userRow struct {
+	ID   ident.AccountID
+	Name string
+	// ReadOnly ones cannot be changed, and have their right in Words.
+	ReadOnly       bool
+	PermissionText string
+
+	Selected          bool
+	PermissionOptions []permissionOption
+	RenderedState     string // what the page showed, "ID RIGHT"; empty: they were not in it
+}
+
+type permissionOption struct {
+	Value, Label string
+	Selected     bool
+}
+
+// permissionFormValues are as forms call them, by their numbers.
+func permissionFormValues() []string { return []string{"", "look", "add", "care"} }
+
+func parsePermission(value string) circlestate.Permission {
+	return circlestate.Permission(max(slices.Index(permissionFormValues(), value), 0))
+}
+
+func (q *pageRequest) permissionLabel(perm circlestate.Permission) string {
+	return q.Translate([]string{"album.may.look", "album.may.add", "album.may.care"}[perm-circlestate.PermissionView])
+}
+
+// selectedMembers returns the people that a form ticks, each with what it lets them.
+func (q *pageRequest) selectedMembers() (list []circlestate.Member) {
+	users, _ := q.albums.Users() // without them nothing can be decided either
+	for _, id := range users.ActiveIDs {
+		if slices.Contains(q.R.PostForm["who"], string(id)) {
+			perm := parsePermission(q.R.PostForm.Get("may-" + string(id)))
+			list = append(list, circlestate.Member{Account: id, Permission: max(perm, circlestate.PermissionView)})
+		}
+	}
+	return list
+}
+
+// userRows returns a line for everybody in the circle but the owner of an album and whoever asks.
+func (q *pageRequest) userRows(a album.Album, selected []circlestate.Member) (list []userRow, _ error) {
+	all, err := q.albums.Users()
+	in := circlestate.Space{Members: selected}
+	for _, id := range all.ActiveIDs {
+		if id == a.Owner || id == q.User.Account {
+			continue
+		}
+		perm := in.PermissionOf(id)
+		p := userRow{ID: id, Name: all.DisplayNames[id], Selected: perm != circlestate.PermissionNone}
+		if !p.Selected {
+			perm = circlestate.PermissionAdd
+		} else if a.Name != "" {
+			p.RenderedState = string(id) + " " + permissionFormValues()[perm]
+		}
+		for r := circlestate.PermissionView; r <= circlestate.PermissionManage; r++ {
+			p.PermissionOptions = append(p.PermissionOptions, permissionOption{permissionFormValues()[r], q.permissionLabel(r), r == perm})
+		}
+		list = append(list, p)
+	}
+	return list, err
+}
+
+// membersBody is who is in an album, and what can be done with it as a whole.
+type membersBody struct {
+	filesui.AlbumLink
+	SpaceName, FormAction      string
+	Users                      []userRow
+	CanManage, HasEditableRows bool
+	IsOnlyMember               bool // nobody else is in it
+	ActiveLinkCount            int  // that are open
+}
+
+func (a *albumRequest) handleMembersPage() error { return a.renderMembersPage(a.NewForm()) }
+
+func (a *albumRequest) renderMembersPage(f *page.Form) error {
+	b := membersBody{AlbumLink: filesui.NewAlbumLink(a.Album), SpaceName: a.Name, FormAction: a.albumPath() + "/people", CanManage: a.UserRight == circlestate.PermissionManage, IsOnlyMember: len(a.Members) == 1}
+	all, err := a.albums.Users()
+	if err == nil {
+		b.ActiveLinkCount, err = a.albums.CountActiveLinks(a.Album, a.Now())
+	}
+	if err != nil {
+		return err
+	}
+	for _, m := range a.Members {
+		if !b.CanManage || m.Account == a.Owner || m.Account == a.User.Account {
+			b.Users = append(b.Users, userRow{Name: all.DisplayNames[m.Account], ReadOnly: true, PermissionText: a.permissionLabel(m.Permission)})
+		}
+	}
+	if b.CanManage {
+		others, err := a.userRows(a.Album, a.Members)
+		if err != nil {
+			return err
+		}
+		b.Users, b.HasEditableRows = append(b.Users, others...), len(others) > 0
+	}
+	return a.Render("album-people", page.Page{Title: a.Translate("album.people") + ": " + a.Title, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: "albums.css"})
+}
+
+// handleAlbumSettings does what a form on the page of people asks for.
+func (a *albumRequest) handleAlbumSettings() error {
+	f, err := a.ParseForm()
+	if err != nil {
+		return err
+	}
+	ctx, user, here, albumURL := a.R.Context(), a.User.Account, a.albumPath()+"/people", filesui.NewAlbumLink(a.Album).URL
+	switch f.Get("what") {
+	case "people":
+		return a.redirectWithResult(a.applyMemberChanges(), here, albumURL, page.Flash{Text: a.Translate("album.people.done")})
+	case "rename":
+		err := a.albums.Rename(ctx, user, a.Name, f.Get("title"))
+		if errors.Is(err, sharedspace.ErrInvalidTitle) {
+			f.AddError("title", "album.title.wrong", "most", sharedspace.MaxTitleLength)
+			return a.renderMembersPage(f)
+		}
+		return a.redirectWithResult(err, here, albumURL, page.Flash{Text: a.Translate("album.rename.done")})
+	case "leave":
+		err := a.albums.Leave(ctx, user, a.Name)
+		if errors.Is(err, sharedspace.ErrNoSuccessor) {
+			a.Redirect(here) // it offers the end
+			return nil
+		}
+		return a.redirectWithResult(err, here, "/albums", page.Flash{Text: a.Translate("album.leave.done", "title", a.Title)})
+	case "end":
+		n := page.Flash{Text: a.Translate("album.end.done", "title", a.Title)}
+		n.SetUndo("/albums/back", a.Translate("album.back"), "album", a.Name)
+		return a.redirectWithResult(a.albums.SoftDelete(ctx, user, a.Name), here, "/albums", n)
+	}
+	return space.ErrNotFound
+}
+
+// applyMemberChanges changes the people whom the form has otherwise than its page showed them: what somebody
+// else changed meanwhile stays.
+func (a *albumRequest) applyMemberChanges() error {
+	var before circlestate.Space
+	for _, field := range a.R.PostForm["was"] {
+		id, perm, _ := strings.Cut(field, " ")
+		before.Members = append(before.Members, circlestate.Member{Account: ident.AccountID(id), Permission: parsePermission(perm)})
+	}
+	all, err := a.albums.Users()
+	after := circlestate.Space{Members: a.selectedMembers()}
+	for _, id := range all.ActiveIDs {
+		if err == nil && after.PermissionOf(id) != before.PermissionOf(id) && id != a.Owner && id != a.User.Account {
+			err = a.albums.SetMemberRight(a.R.Context(), a.User.Account, a.Name, circlestate.Member{Account: id, Permission: after.PermissionOf(id)})
+		}
+	}
+	return err
+}
+
+func escapePath(path string) string { return (&url.URL{Path: path}).EscapedPath() }

@@ -1,0 +1,220 @@
+package albumsui
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/media/filetype"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// fileSelection is what somebody chose: the fields "pick" of a form or an address, in the folder "in" of
+// the "space". With "photos" each is a photo, and stands for all its files.
+type fileSelection struct {
+	form          *page.Form
+	spaceName     string
+	fs            *space.FS
+	pickedPaths   []string // as they were chosen, clean
+	expandedPaths []string // of all files and folders
+	isPhotos      bool
+}
+
+func (q *pageRequest) parseSelection() (c fileSelection, err error) {
+	if c.form, err = q.ParseForm(); err != nil {
+		return c, err
+	}
+	c.spaceName, c.isPhotos = cmp.Or(c.form.Get("space"), q.User.LoginName), q.R.Form.Has("photos")
+	if c.fs, err = q.photoPages.Spaces.Space(q.R.Context(), q.User.Account, c.spaceName); err != nil {
+		return c, err
+	}
+	if len(q.R.Form["pick"]) > photosui.MaxSelectedPhotos {
+		return c, space.ErrLimitExceeded
+	}
+	for _, pick := range q.R.Form["pick"] {
+		clean, err := space.Clean(c.form.Values["in"] + "/" + pick)
+		if err != nil {
+			return c, err
+		}
+		c.pickedPaths = append(c.pickedPaths, clean)
+	}
+	if c.expandedPaths = c.pickedPaths; c.isPhotos && len(c.pickedPaths) > 0 {
+		o, err := q.photoPages.Library.LoadTimeline(q.R.Context(), c.fs)
+		if err != nil {
+			return c, err
+		}
+		c.expandedPaths = photosui.PathsWithCompanions(o, c.pickedPaths)
+	}
+	return c, nil
+}
+
+// shareBody asks who is to see something.
+type shareBody struct {
+	Space            string
+	PickedPaths      []string
+	IsPhotoSelection bool
+	IdempotencyKey   string // of the new album
+	SelectionText    string // is shown, in words; empty: nothing yet
+	ThumbnailURLs    []string
+	IsSharedFolder   bool // a new one is a shared folder
+	Users            []userRow
+	TargetAlbums     []targetAlbum
+	BlockedReason    string
+	NeedsBoxUpdate   bool // there are no albums yet
+	IsFirstAlbum     bool
+	BackURL          string
+}
+
+// targetAlbum is an album that can take what was chosen.
+type targetAlbum struct{ SpaceName, Title, MembersText string }
+
+// handleShare asks who is to see what was chosen, and takes the answer. Without a choice it makes an empty album.
+func (q *pageRequest) handleShare() error {
+	c, err := q.parseSelection()
+	if err != nil {
+		return err
+	}
+	isPost := q.R.Method == http.MethodPost
+	switch {
+	case c.spaceName != q.User.LoginName || slices.Contains(c.pickedPaths, "/"):
+		return space.ErrNotFound
+	case isPost && q.R.PostForm.Has("into"):
+		a, err := q.openAlbum(c.form.Get("into"))
+		if err != nil {
+			return err
+		}
+		return a.copySelectionIn(c, false)
+	case isPost && q.R.PostForm.Has("title"):
+		return q.createAlbumFromSelection(c)
+	case isPost && len(c.pickedPaths) == 0:
+		q.RedirectFlash(page.SafeRedirectPath(q.ReturnURI()), page.Flash{IsError: true, Text: q.Translate("several.none")})
+		return nil
+	}
+	return q.renderSharePage(c)
+}
+
+func (q *pageRequest) renderSharePage(c fileSelection) error {
+	b := shareBody{
+		Space: c.spaceName, PickedPaths: c.pickedPaths, IsPhotoSelection: c.isPhotos, IdempotencyKey: cmp.Or(c.form.Get("key"), rand.Text()), IsSharedFolder: c.form.Get("listed") != "",
+		BackURL: page.SafeRedirectPath(cmp.Or(c.form.Get("back"), q.localReferrer(), "/albums")),
+	}
+	readyErr := q.albums.CheckCanCommit()
+	if b.BlockedReason, b.NeedsBoxUpdate = q.describeBlocker(readyErr), errors.Is(readyErr, space.ErrBoxOutdated); b.BlockedReason == c.form.Error {
+		b.BlockedReason = ""
+	}
+	all, err := q.albums.ListForUser(q.User.Account)
+	if err == nil {
+		err = q.describeSelection(c, &b)
+	}
+	if err == nil {
+		b.Users, err = q.userRows(album.Album{Owner: q.User.Account}, q.selectedMembers())
+	}
+	if err != nil {
+		return err
+	}
+	b.IsFirstAlbum = len(all) == 0
+	for _, a := range all {
+		if a.UserRight >= circlestate.PermissionAdd && len(c.pickedPaths) > 0 {
+			b.TargetAlbums = append(b.TargetAlbums, targetAlbum{a.Name, a.Title, q.photoPages.Files.DescribeAlbumSharing(q.Request, a)})
+		}
+	}
+	title := q.Translate("show.title")
+	if len(c.pickedPaths) == 0 {
+		title = q.Translate(stringIf(b.IsSharedFolder, "albums.new.folder", "albums.new"))
+	}
+	return q.Render("show", page.Page{Title: title, ActiveTab: "files", Form: c.form, Body: b, ExtraStylesheet: "albums.css"})
+}
+
+// localReferrer is the page of ours that led here, empty without one.
+func (q *pageRequest) localReferrer() string {
+	from, err := url.Parse(q.R.Referer())
+	if err != nil || !strings.EqualFold(from.Host, q.R.Host) || from.Path == q.R.URL.Path {
+		return ""
+	}
+	return from.RequestURI()
+}
+
+func stringIf(cond bool, a, b string) string {
+	if cond {
+		return a
+	}
+	return b
+}
+
+// describeSelection says what was chosen, and proposes a title. Photos alone make an album, all else a shared folder.
+func (q *pageRequest) describeSelection(c fileSelection, b *shareBody) error {
+	var names []string
+	for _, pick := range c.pickedPaths {
+		names = append(names, path.Base(pick))
+		if at := (url.URL{Path: "/print/" + c.spaceName + pick}); photometa.IsPhotoOrVideo(pick) && len(b.ThumbnailURLs) < 8 {
+			b.ThumbnailURLs = append(b.ThumbnailURLs, at.EscapedPath())
+		}
+	}
+	switch n := len(names); {
+	case n == 0:
+		return nil
+	case c.isPhotos:
+		b.SelectionText = q.Translate("album.count", "n", n)
+		return nil
+	}
+	b.SelectionText = q.Translator.FormatFileNames(names[:min(len(names), 5)], max(len(names)-5, 0))
+	contents, isFolder, err := q.expandSingleFolder(c)
+	if _, typed := c.form.Values["title"]; !typed && isFolder {
+		c.form.Values["title"] = sharedspace.TruncateTitle(collation.DisplayName(names[0]))
+	}
+	b.IsSharedFolder = len(contents) == 0 || slices.ContainsFunc(contents, func(p string) bool { return !photometa.IsPhotoOrVideo(p) && !filetype.IsSystemFile(path.Base(p)) })
+	return err
+}
+
+// expandSingleFolder returns what is in the folder that was chosen alone, else what was chosen.
+func (q *pageRequest) expandSingleFolder(c fileSelection) (paths []string, isFolder bool, err error) {
+	if len(c.expandedPaths) != 1 {
+		return c.expandedPaths, false, nil
+	}
+	if info, err := c.fs.Stat(q.R.Context(), c.expandedPaths[0]); err != nil || !info.IsDir {
+		return c.expandedPaths, false, err
+	}
+	list, err := c.fs.List(q.R.Context(), c.expandedPaths[0])
+	for _, info := range list {
+		paths = append(paths, info.Path)
+	}
+	return paths, true, err
+}
+
+// createAlbumFromSelection makes an album of what was chosen. A folder becomes the album; it is not put into it.
+func (q *pageRequest) createAlbumFromSelection(c fileSelection) error {
+	contents, _, err := q.expandSingleFolder(c)
+	if err != nil {
+		return err
+	}
+	opts := album.CreateOptions{Title: c.form.Get("title"), IsSharedFolder: c.form.Get("listed") != "", Members: q.selectedMembers(), IdempotencyKey: c.form.Get("key")}
+	created, err := q.albums.CreateAlbum(q.R.Context(), q.User.Account, opts)
+	switch reason := q.describeBlocker(err); {
+	case errors.Is(err, sharedspace.ErrInvalidTitle):
+		c.form.AddError("title", "album.title.wrong", "most", sharedspace.MaxTitleLength)
+		return q.renderSharePage(c)
+	case reason != "":
+		c.form.Error = reason
+		return q.renderSharePage(c)
+	case err != nil:
+		return err
+	}
+	a, err := q.openAlbum(created.Name)
+	if err != nil {
+		return err
+	}
+	c.expandedPaths = contents
+	return a.copySelectionIn(c, true)
+}

@@ -1,0 +1,190 @@
+//go:build !race || long
+
+package albumsui_test
+
+import (
+	"bytes"
+	"context"
+	"html"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/files/trash"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web"
+	"redhen/appliance/frontend/web/admin/maintenanceui"
+	"redhen/appliance/media/phototest"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/p2ptest"
+)
+
+// runInCircle runs a test in simulated time with whole boxes: those of Ada, Bert, Carl and Dora, as many as are asked for.
+func runInCircle(t *testing.T, houses int, fn func(*testing.T, *appliancetest.Env, []*testHouse)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		var list []*testHouse
+		for i, keeper := range []string{"ada", "bert", "carl", "dora"}[:houses] {
+			b := w.StartBox(keeper+"s", keeper+" street", w.Net.AddMachine())
+			if i == 0 {
+				b.CreateCircle("Henhouse", keeper)
+			} else {
+				b.Join(list[0].Box, keeper)
+			}
+			list = append(list, newTestHouse(t, b))
+		}
+		w.WaitForReplication(min(houses, 3), 5*time.Minute)
+		w.WaitUntil("there are albums", time.Minute, func() bool { return list[0].Albums().CheckCanCommit() == nil })
+		fn(t, w, list)
+	})
+}
+
+// testHouse is a box with its pages.
+type testHouse struct {
+	*appliancetest.Box
+	t      *testing.T
+	server *web.Server
+}
+
+// unusedDependencies stands for what these pages never ask for.
+type unusedDependencies struct {
+	maintenanceui.ExternalPeerConfig
+	maintenanceui.FactoryResetter
+}
+
+func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
+	h := &testHouse{Box: b, t: t}
+	var err error
+	h.server, err = web.New(web.Config{
+		Box: b.ID(), Circle: b.Circle(), Inviter: b.Circle().Inviter(), Sessions: b.Accounts(), Status: b.StatusMonitor(), Spaces: h, Rejoins: b.Rejoiner(),
+		Trash: trash.Purger{Circle: b.Node()}, Albums: new(b.Albums()), Photos: b.Photos(), ClaimGuard: web.NewClaimPolicy("", 0, nil),
+		Maintenance: web.MaintenanceConfig{Drills: b.Drills(), Scrubber: b.Node(), PublicDHT: unusedDependencies{}, FactoryReset: unusedDependencies{}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	go h.server.Run(t.Context())
+	return h
+}
+
+func (h *testHouse) SpaceNames(context.Context, ident.AccountID) ([]string, error) { return nil, nil }
+
+// testBrowser is that of somebody who is logged in at a house: it follows redirects.
+type testBrowser struct {
+	*testHouse
+	accountID, token string
+	currentPath      string // the path where it is
+	lastStatus       int
+}
+
+func (h *testHouse) newBrowser(login string) *testBrowser {
+	h.t.Helper()
+	acc, err := h.Circle().Account(login)
+	token := ""
+	if err == nil {
+		token, _, err = h.Accounts().IssueSession(acc.ID)
+	}
+	if err == nil {
+		token, _, err = h.Accounts().BindSessionToHost(token, "localhost")
+	}
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return &testBrowser{testHouse: h, accountID: string(acc.ID), token: token}
+}
+
+func (b *testBrowser) send(method, path, contentType string, body io.Reader) string {
+	r := httptest.NewRequestWithContext(b.t.Context(), method, "http://localhost"+path, body)
+	r.Header = http.Header{"Origin": {"http://localhost"}, "Accept": {"text/html"}, "Content-Type": {contentType}}
+	r.AddCookie(&http.Cookie{Name: page.SessionCookie, Value: b.token})
+	recorder := httptest.NewRecorder()
+	b.server.ServeHTTP(recorder, r)
+	if b.currentPath, b.lastStatus = r.URL.EscapedPath(), recorder.Code; recorder.Code == http.StatusSeeOther {
+		return b.get(recorder.Header().Get("Location"))
+	}
+	if recorder.Code == http.StatusInternalServerError {
+		b.t.Errorf("%s %s: 500", method, path)
+	}
+	return recorder.Body.String()
+}
+
+func (b *testBrowser) get(path string) string { return b.send("GET", path, "", nil) }
+
+func (b *testBrowser) post(path string, pairs ...string) string {
+	values := url.Values{}
+	for i := 0; i < len(pairs); i += 2 {
+		values.Add(pairs[i], pairs[i+1])
+	}
+	return b.send("POST", path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
+}
+
+func (b *testBrowser) upload(path, name string, content []byte) string {
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	part, _ := form.CreateFormFile("files", name) // into memory
+	part.Write(content)
+	form.Close()
+	return b.send("POST", path, form.FormDataContentType(), &body)
+}
+
+// shareAlbum makes an album of some of the person's photos for others, who may add, and returns the name of its space.
+func (b *testBrowser) shareAlbum(title string, photos []string, to ...*testBrowser) string {
+	b.t.Helper()
+	form := []string{"title", title, "photos", "yes", "key", title}
+	for _, p := range photos {
+		form = append(form, "pick", p)
+	}
+	for _, other := range to {
+		form = append(form, "who", other.accountID, "may-"+other.accountID, "add")
+	}
+	b.wantText(b.post("/albums/show", form...), "“"+html.EscapeString(title)+"” is made")
+	return strings.TrimPrefix(b.currentPath, "/albums/")
+}
+
+// pollUntilContains looks at a live part as the script of a page does, until it has a text.
+func (b *testBrowser) pollUntilContains(path, want string) time.Duration {
+	b.t.Helper()
+	start := time.Now()
+	for !strings.Contains(b.get(path), want) && time.Since(start) < time.Minute {
+		time.Sleep(800 * time.Millisecond)
+	}
+	b.wantText(b.get(path), want)
+	return time.Since(start)
+}
+
+var htmlTagPattern = regexp.MustCompile(`<[^>]*>`)
+
+func (b *testBrowser) wantText(body string, wants ...string) {
+	b.t.Helper()
+	text := htmlTagPattern.ReplaceAllString(body, " ")
+	for _, want := range wants {
+		if !strings.Contains(body, want) {
+			b.t.Errorf("%s lacks %q: %.900s", b.currentPath, want, strings.Join(strings.Fields(text), " "))
+		}
+	}
+	if strings.Contains(text, "album.") && regexp.MustCompile(`album\.[0-9a-f]{16}`).MatchString(text) {
+		b.t.Errorf("%s shows the name of a space", b.currentPath)
+	}
+}
+
+func (b *testBrowser) wantNoText(body string, texts ...string) {
+	b.t.Helper()
+	for _, text := range texts {
+		if strings.Contains(body, text) {
+			b.t.Errorf("%s has %q", b.currentPath, text)
+		}
+	}
+}
+
+// testPhoto returns a JPEG of July 2024; each seed gives other bytes.
+func testPhoto(seed int) []byte {
+	return phototest.Photo{Seed: seed, TakenAt: time.Date(2024, 7, seed, 12, 0, 0, 0, time.UTC)}.JPEG()
+}

@@ -1,0 +1,124 @@
+package connectui
+
+import (
+	"errors"
+	"html/template"
+	"net/http"
+	"slices"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/qr"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// ConnectedClient is an app or a computer that is connected, as pages list it.
+type ConnectedClient struct{ ID, Name, ConnectedSince string }
+
+// ListConnectedClients lists those of an account, the oldest first.
+func ListConnectedClients(q *page.Request, acc circlestate.Account) (list []ConnectedClient) {
+	for _, d := range acc.AppPasswords {
+		list = append(list, ConnectedClient{d.ID, d.Name, q.FormatTime(time.UnixMilli(d.Created))})
+	}
+	return list
+}
+
+// newPasswordTTL is how long a password waits for the page that shows it.
+const newPasswordTTL = 5 * time.Minute
+
+// newAppPassword is a device password on its way to the one page that shows it.
+type newAppPassword struct {
+	Label, Login, Password string
+	// LoginURL and QR hand it to the app on a phone.
+	LoginURL template.URL
+	QRCode   template.HTML
+
+	kind clientKind
+}
+
+func (p *Pages) handleCreateAppPassword(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	kind := clientKind(f.Get("way"))
+	if kind != kindPhone && kind != kindCalendar {
+		kind = kindNetworkFolder
+	}
+	rerender := func(f *page.Form) error { return p.renderConnectPage(q, kind, f) }
+	if !f.Require("device") {
+		return rerender(f)
+	}
+	_, password, err := p.AppPasswords.AddAppPassword(q.R.Context(), q.User.LoginName, f.Get("device"))
+	switch {
+	case isRefusedWith(err, circlestate.LimitReached):
+		f.Error = q.Translate("device.full", "n", circlestate.MaxAppPasswords)
+		return rerender(f)
+	case err != nil:
+		return q.RenderFormError(f, err, rerender, "device")
+	}
+	s := newAppPassword{Label: f.Get("device"), Login: q.User.LoginName, Password: password, kind: kind}
+	q.Redirect("/me/devices/" + q.Flashes.Put(q.User.Account, s, newPasswordTTL))
+	return nil
+}
+
+func isRefusedWith(err error, code circlestate.ResultCode) bool {
+	refusal, ok := errors.AsType[*circle.RefusedError](err)
+	return ok && refusal.Code == code
+}
+
+func (p *Pages) handleNewPasswordPage(q *page.Request) error {
+	id := q.R.PathValue("id")
+	s, ok := page.GetFlash[newAppPassword](q.Flashes, q.User.Account, id)
+	if !ok {
+		q.RedirectFlash("/connect", page.Flash{Text: q.Translate("device.gone"), Details: []string{q.Translate("device.gone.text")}})
+		return nil
+	}
+	if q.R.Method == http.MethodGet {
+		q.Flashes.Delete(id)
+	}
+	b := p.buildConnectBody(q, s.kind)
+	b.NewPassword = &s
+	if s.kind == kindPhone {
+		link := nextcloudLoginURL(b.Address, s.Login, s.Password)
+		code, err := qr.Encode(link)
+		if err != nil {
+			return err
+		}
+		s.LoginURL, s.QRCode = template.URL(link), template.HTML(code.SVG())
+	}
+	return q.Render("connect", page.Page{Title: q.Translate("connect.title"), ActiveTab: "me", ExtraStylesheet: stylesheet, Body: b})
+}
+
+// nextcloudLoginURL logs the Nextcloud app in. That for the iPhone takes the three values by their
+// place, in this order, and decodes nothing (NCLogin.swift, dismissQRCode); that for Android
+// takes them by name and decodes them. None of ours has a sign that decoding would change.
+func nextcloudLoginURL(server, login, password string) string {
+	return "nc://login/user:" + login + "&password:" + password + "&server:" + server
+}
+
+// handleRevokeAppPassword shuts one out; a second press finds that done.
+func (p *Pages) handleRevokeAppPassword(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	acc, err := p.Accounts.Account(q.User.LoginName)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(acc.AppPasswords, func(d circlestate.AppPassword) bool { return d.ID == f.Get("which") })
+	if i < 0 {
+		q.Redirect("/me")
+		return nil
+	}
+	if err := p.AppPasswords.RemoveAppPassword(q.R.Context(), acc.Name, acc.AppPasswords[i].ID); err != nil && !isRefusedWith(err, circlestate.NotFound) {
+		return err
+	}
+	q.RedirectFlash("/me", page.Flash{
+		Text:    q.Translate("me.device.removed", "name", acc.AppPasswords[i].Name),
+		Details: []string{q.Translate("me.device.removed.browser")}, UndoAction: "/me/elsewhere", Label: q.Translate("me.elsewhere.button"),
+	})
+	return nil
+}

@@ -1,0 +1,283 @@
+package filesui
+
+import (
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"net/url"
+	"path"
+	"strings"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/media/filetype"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// handleFileAction does what a form on the pages of files asks for.
+func (q *pageRequest) handleFileAction() error {
+	p, err := q.resolvePath()
+	if err != nil {
+		return err
+	}
+	if action := q.R.URL.Query().Get("do"); action == "upload" {
+		return p.handleFormUpload()
+	}
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	switch q.R.URL.Query().Get("do") {
+	case "uploaded":
+		return p.handleUploadsFinished()
+	case "replace":
+		return p.handleReplace(f)
+	case "several":
+		return p.handleBulkAction(f)
+	case "mkdir":
+		return p.handleMkdir(f)
+	case "rename":
+		return p.handleRename(f)
+	case "move":
+		return p.handleMove(f)
+	case "remove":
+		return p.handleDelete()
+	case "undo":
+		return p.handleRestoreFromTrash(f)
+	case "restore":
+		return p.handleRestoreVersion(f)
+	}
+	return space.ErrNotFound
+}
+
+// redirectToFolder leads to the folder that something is in, where the list was, and says what happened.
+func (p pathRequest) redirectToFolder(dir string, n page.Flash) error {
+	return p.redirectToListing(dir, "page", p.R.URL.Query().Get("page"), n)
+}
+
+// redirectToEntry leads to where a name is in the list of a folder.
+func (p pathRequest) redirectToEntry(dir, name string, n page.Flash) error {
+	return p.redirectToListing(dir, "at", name, n)
+}
+
+func (p pathRequest) redirectToListing(dir, param, value string, n page.Flash) error {
+	p.listings.clear()
+	to := p.urlFor("/files", dir)
+	if value != "" {
+		to += "?" + param + "=" + url.QueryEscape(value)
+	}
+	p.RedirectFlash(to, n)
+	return nil
+}
+
+// describeCopies says in how many houses a write is.
+func (p pathRequest) describeCopies(copies int) string {
+	r, _ := p.cfg.Status.Report(p.R.Context()) // an empty one has no spaces
+	switch s, ok := r.SpaceByName(p.spaceName); {
+	case s.AllEvicted:
+		return p.Translate("kept.for-now")
+	case r.HasDeparted(), ok && copies <= 1 && s.PossibleCopies <= 1:
+		return p.Translate("kept.here") // on its way to nobody
+	}
+	return p.Translate("kept", "n", max(copies, 1))
+}
+
+// writeResultMessage is a note about a write, with what else is to be known of it.
+func (p pathRequest) writeResultMessage(key string, a space.WriteResult, pairs ...any) page.Flash {
+	n := page.Flash{Text: p.Translate(key, append(pairs, "name", a.Info.Name)...), Details: []string{p.describeCopies(a.Copies)}}
+	if a.IsConflictCopy {
+		n.Details = append(n.Details, p.Translate("beside", "name", a.Info.Name))
+	}
+	return n
+}
+
+func (p pathRequest) handleMkdir(f *page.Form) error {
+	name := f.Get("folder")
+	if !f.Require("folder") {
+		return p.renderFolderPage(f)
+	}
+	if err := space.CheckName(name); err != nil {
+		f.Errors["folder"] = p.explainWithAdvice(err)
+		return p.renderFolderPage(f)
+	}
+	a, err := p.fs.Mkdir(p.R.Context(), space.Join(p.path, name), space.WriteOptions{})
+	if err != nil {
+		f.Errors["folder"] = p.explainWithAdvice(err)
+		return p.renderFolderPage(f)
+	}
+	return p.redirectToEntry(p.path, a.Info.Name, p.writeResultMessage("did.mkdir", a))
+}
+
+// explainWithAdvice says what happened and what to do.
+func (p pathRequest) explainWithAdvice(err error) string {
+	t := space.ExplainErrorIn(p.Translator, err)
+	return t.Problem + " " + t.Advice
+}
+
+func (p pathRequest) handleRename(f *page.Form) error {
+	dir, old := space.Split(p.path)
+	name := f.Get("name")
+	if !f.Require("name") {
+		return p.rerenderWithErrors(f)
+	}
+	if f.Get("exact") == "" {
+		name = p.preserveExtension(dir, old, name)
+	}
+	if err := space.CheckName(name); err != nil {
+		f.Errors["name"] = p.explainWithAdvice(err)
+		return p.rerenderWithErrors(f)
+	}
+	if name == old {
+		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("did.nothing")})
+	}
+	a, err := p.fs.Move(p.R.Context(), p.path, space.Join(dir, name), space.MoveOptions{})
+	if isConcurrentChange(err) {
+		return p.redirectAfterConcurrentChange()
+	}
+	if err != nil {
+		f.Errors["name"] = p.explainWithAdvice(err)
+		return p.rerenderWithErrors(f)
+	}
+	n := p.writeResultMessage("did.rename", a, "old", old)
+	n.SetUndo(p.urlFor("/files", space.Join(dir, a.Info.Name))+"?do=rename", p.Translate("undo"), "name", old, "exact", "yes")
+	return p.redirectToEntry(dir, a.Info.Name, n)
+}
+
+// preserveExtension returns a file's new name with the ending that it had, if whoever typed it did
+// not think of endings. A name that is taken is answered as it was typed.
+func (p pathRequest) preserveExtension(dir, old, typed string) string {
+	name := filetype.PreserveExtension(old, typed)
+	if name == typed {
+		return typed
+	}
+	if info, err := p.fs.Stat(p.R.Context(), p.path); err != nil || info.IsDir {
+		return typed
+	}
+	if _, err := p.fs.Stat(p.R.Context(), space.Join(dir, typed)); err == nil || space.CheckName(name) != nil {
+		return typed
+	}
+	return name
+}
+
+func (p pathRequest) handleMove(f *page.Form) error {
+	dir, name := space.Split(p.path)
+	to, err := space.Clean(f.Get("to"))
+	if err != nil {
+		return err
+	}
+	if to == dir {
+		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("did.nothing")})
+	}
+	a, err := p.fs.Move(p.R.Context(), p.path, space.Join(to, name), space.MoveOptions{})
+	if isConcurrentChange(err) {
+		return p.redirectAfterConcurrentChange()
+	}
+	if err != nil {
+		f.Errors["to"] = p.explainWithAdvice(err)
+		return p.rerenderWithErrors(f)
+	}
+	n := p.writeResultMessage("did.move", a, "to", folderDisplayName(to, p.rootTitle()))
+	n.SetUndo(p.urlFor("/files", space.Join(to, a.Info.Name))+"?do=move", p.Translate("undo"), "to", dir)
+	return p.redirectToFolder(dir, n)
+}
+
+// isConcurrentChange reports whether somebody else has moved or removed it since the page was
+// shown, in this house or, in the same moment, in another.
+func isConcurrentChange(err error) bool {
+	return errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrPrecondition)
+}
+
+// redirectAfterConcurrentChange leads to the folder: there it is under its other name.
+func (p pathRequest) redirectAfterConcurrentChange() error {
+	dir, name := space.Split(p.path)
+	return p.redirectToFolder(dir, page.Flash{IsError: true, Text: p.Translate("did.meanwhile", "name", name), Details: []string{p.Translate("did.meanwhile.do")}})
+}
+
+func folderDisplayName(dir, root string) string {
+	if dir == "/" {
+		return root
+	}
+	return path.Base(dir)
+}
+
+// rerenderWithErrors shows the page of the file or folder, with what is wrong.
+func (p pathRequest) rerenderWithErrors(f *page.Form) error {
+	info, err := p.fs.Stat(p.R.Context(), p.path)
+	if err != nil {
+		return err
+	}
+	if info.IsDir {
+		return p.renderFolderPage(f)
+	}
+	return p.renderFilePage(info, f)
+}
+
+func (p pathRequest) handleDelete() error {
+	dir, name := space.Split(p.path)
+	info, err := p.fs.Stat(p.R.Context(), p.path)
+	if isConcurrentChange(err) {
+		return p.redirectAfterConcurrentChange()
+	}
+	if err != nil {
+		return err
+	}
+	a, err := p.fs.Remove(p.R.Context(), p.path, space.WriteOptions{})
+	if err != nil {
+		return err
+	}
+	a.Info.Name = name
+	n := p.writeResultMessage("did.remove", a)
+	n.Details = nil // in how many houses it is gone says little
+	n.SetUndo(p.urlFor("/files", dir)+"?do=undo", p.Translate("undo"), "node", info.NodeID.String())
+	return p.redirectToFolder(dir, n)
+}
+
+// handleRestoreFromTrash brings back what was removed: one thing, or several.
+func (p pathRequest) handleRestoreFromTrash(f *page.Form) error {
+	ids := strings.Fields(f.Get("node"))
+	if len(ids) > maxSelectedEntries {
+		return space.ErrLimitExceeded
+	}
+	results, errs := space.WriteConcurrently(ids, func(id string) (space.WriteResult, error) {
+		node, err := parseNodeID(id)
+		if err != nil {
+			return space.WriteResult{}, err
+		}
+		return p.fs.RestoreFromTrash(p.R.Context(), node, space.WriteOptions{})
+	})
+	if err := cmp.Or(errs...); err != nil {
+		return err
+	}
+	switch len(ids) {
+	case 0:
+		return space.ErrNotFound
+	case 1:
+		dir, _ := space.Split(results[0].Info.Path)
+		return p.redirectToFolder(dir, p.writeResultMessage("did.undo", results[0]))
+	}
+	return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("several.undone", "n", len(ids))})
+}
+
+func parseNodeID(s string) (node catalog.NodeID, err error) {
+	b, err := hex.DecodeString(s)
+	if err != nil || len(b) != len(node) {
+		return node, space.ErrNotFound
+	}
+	copy(node[:], b)
+	return node, nil
+}
+
+// handleRestoreVersion makes an old version the newest again.
+func (p pathRequest) handleRestoreVersion(f *page.Form) error {
+	id, err := catalog.ParseWriteID(f.Get("version"))
+	if err != nil {
+		return space.ErrNotFound
+	}
+	a, err := p.fs.RestoreVersion(p.R.Context(), p.path, id, space.WriteOptions{})
+	if err != nil {
+		return err
+	}
+	a.Info.Name = path.Base(p.path)
+	p.RedirectFlash(p.urlFor("/files", p.path), p.writeResultMessage("did.restore", a))
+	return nil
+}

@@ -1,0 +1,136 @@
+package filesui
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+)
+
+// maxSelectedEntries bounds what is done to at once.
+const maxSelectedEntries = 500
+
+// handleBulkAction does one thing to the files and folders that were ticked.
+func (p pathRequest) handleBulkAction(f *page.Form) error {
+	names := p.R.Form["pick"]
+	if joined := f.Get("picks"); joined != "" { // of an undo
+		names = strings.Split(joined, "/")
+	}
+	switch {
+	case len(names) == 0:
+		return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("several.none"), IsError: true})
+	case len(names) > maxSelectedEntries:
+		return space.ErrLimitExceeded
+	}
+	infos, err := p.statSelected(names)
+	if err != nil {
+		return err
+	}
+	switch f.Get("what") {
+	case "move":
+		return p.moveSelected(infos, f.Get("to"))
+	case "remove":
+		return p.deleteSelected(infos)
+	case "zip":
+		_, name := space.Split(p.path)
+		return p.streamZip(cmp.Or(name, p.rootFolderName()), infos)
+	}
+	return space.ErrNotFound
+}
+
+// statSelected finds what has the names in this folder; what is gone meanwhile is left out.
+func (p pathRequest) statSelected(names []string) (infos []space.Info, err error) {
+	for _, name := range names {
+		if err := space.CheckName(name); err != nil {
+			return nil, err
+		}
+		info, err := p.fs.Stat(p.R.Context(), space.Join(p.path, name))
+		if errors.Is(err, space.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		infos = append(infos, info)
+	}
+	return infos, nil
+}
+
+// bulkResult is what became of several things.
+type bulkResult struct {
+	succeeded []string // done
+	minCopies int      // the fewest houses
+	failures  []string // what was not, and why
+}
+
+func (t *bulkResult) add(p pathRequest, info space.Info, a space.WriteResult, err error) {
+	if err != nil {
+		t.failures = append(t.failures, p.Translate("upload.failed", "name", info.Name, "why", space.ExplainErrorIn(p.Translator, err).String()))
+		return
+	}
+	if len(t.succeeded) == 0 || a.Copies < t.minCopies {
+		t.minCopies = a.Copies
+	}
+	t.succeeded = append(t.succeeded, a.Info.Name)
+}
+
+func (p pathRequest) moveSelected(infos []space.Info, dir string) error {
+	to, err := space.Clean(dir)
+	if err != nil {
+		return err
+	}
+	if to == p.path || len(infos) == 0 {
+		return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("did.nothing")})
+	}
+	results, errs := space.WriteConcurrently(infos, func(info space.Info) (space.WriteResult, error) {
+		return p.fs.Move(p.R.Context(), info.Path, space.Join(to, info.Name), space.MoveOptions{})
+	})
+	var t bulkResult
+	for i, info := range infos {
+		t.add(p, info, results[i], errs[i])
+	}
+	n := p.bulkResultMessage(t, p.Translate("several.moved", "n", len(t.succeeded), "name", t.firstName(), "to", folderDisplayName(to, p.rootTitle())))
+	if len(t.succeeded) > 0 {
+		n.SetUndo(p.urlFor("/files", to)+"?do=several", p.Translate("undo"), "what", "move", "to", p.path, "picks", strings.Join(t.succeeded, "/"))
+	}
+	return p.redirectToFolder(p.path, n)
+}
+
+func (p pathRequest) deleteSelected(infos []space.Info) error {
+	var t bulkResult
+	var nodes []string
+	results, errs := space.WriteConcurrently(infos, func(info space.Info) (space.WriteResult, error) {
+		return p.fs.Remove(p.R.Context(), info.Path, space.WriteOptions{})
+	})
+	for i, info := range infos {
+		results[i].Info.Name = info.Name
+		t.add(p, info, results[i], errs[i])
+		if errs[i] == nil {
+			nodes = append(nodes, info.NodeID.String())
+		}
+	}
+	n := p.bulkResultMessage(t, p.Translate("several.removed", "n", len(t.succeeded), "name", t.firstName()))
+	if len(nodes) > 0 {
+		n.SetUndo(p.urlFor("/files", p.path)+"?do=undo", p.Translate("undo"), "node", strings.Join(nodes, " "))
+	}
+	return p.redirectToFolder(p.path, n)
+}
+
+// firstName is the name of the first that was done.
+func (t *bulkResult) firstName() string {
+	if len(t.succeeded) == 0 {
+		return ""
+	}
+	return t.succeeded[0]
+}
+
+// bulkResultMessage is the page.Flash about several things; done says what became of most.
+func (p pathRequest) bulkResultMessage(t bulkResult, successText string) page.Flash {
+	n := page.Flash{Text: successText, IsError: len(t.failures) > 0, Details: t.failures}
+	if len(t.succeeded) == 0 {
+		n.Text = p.Translate("several.failed")
+	}
+	return n
+}

@@ -1,0 +1,111 @@
+package filesui
+
+import (
+	"archive/zip"
+	"bytes"
+	"io"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// unzip returns names and contents of a zip.
+func unzip(t *testing.T, b []byte) map[string]string {
+	t.Helper()
+	z, err := zip.NewReader(bytes.NewReader(b), int64(len(b)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := map[string]string{}
+	for _, f := range z.File {
+		r, err := f.Open()
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, err := io.ReadAll(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got[f.Name] = string(text)
+	}
+	return got
+}
+
+func TestZip_DownloadsFolderTree(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	b.post("/files/ada?do=mkdir", "folder", "Garden")
+	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
+	b.upload("/files/ada/Garden?do=upload", "files", "Rüben & Äpfel.txt", "a list")
+	res := b.do(httptest.NewRequest("GET", "/zip/ada/", nil))
+	if got := res.Header.Get("Content-Disposition"); got != "attachment; filename*=UTF-8''ada.zip" {
+		t.Errorf("%q", got)
+	}
+	got := unzip(t, []byte(b.readBody(res)))
+	if len(got) != 3 || got["hens.txt"] != "red hens" || got["Garden/Rüben & Äpfel.txt"] != "a list" {
+		t.Errorf("%q", got)
+	}
+	got = unzip(t, []byte(b.readBody(b.do(httptest.NewRequest("GET", "/zip/ada/Garden", nil)))))
+	if len(got) != 2 || got["Garden/Rüben & Äpfel.txt"] != "a list" {
+		t.Errorf("%q", got)
+	}
+	if body, code := b.get("/zip/ada/nothing"); code != 404 || !strings.Contains(body, "nothing of that name") {
+		t.Errorf("%d", code)
+	}
+}
+
+func TestBulkAction_MoveZipDeleteAndUndo(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	b.post("/files/ada?do=mkdir", "folder", "Garden")
+	b.upload("/files/ada?do=upload", "files", "a.txt", "1", "b.txt", "2", "c.txt", "3")
+	body, _ := b.get("/files/ada?pick=b.txt")
+	wantText(t, body, `value="b.txt" checked`, `value="a.txt">`, `<option value="/Garden">`)
+	body, _ = b.post("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "pick", "gone.txt", "what", "move", "to", "/Garden")
+	wantText(t, body, "2 things are in “Garden” now.", `name="picks" value="a.txt/b.txt"`)
+	if strings.Contains(body, `href="/files/ada/a.txt"`) {
+		t.Error("it is still there")
+	}
+	body, _ = b.post("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/")
+	wantText(t, body, "2 things are in “Files” now.")
+	got := b.postForZip("/files/ada?do=several", "pick", "a.txt", "pick", "c.txt", "what", "zip")
+	if names := slices.Sorted(mapKeys(got)); !slices.Equal(names, []string{"a.txt", "c.txt"}) {
+		t.Errorf("%q", names)
+	}
+	body, _ = b.post("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove")
+	wantText(t, body, "2 things are removed.")
+	nodes := substringBetween(body, `name="node" value="`, `"`)
+	body, _ = b.post("/files/ada?do=undo", "node", nodes)
+	wantText(t, body, "2 things are back.", "a.txt", "b.txt")
+	body, _ = b.post("/files/ada?do=several", "what", "remove")
+	wantText(t, body, "Nothing was ticked")
+	if body, _ := b.post("/files/ada?do=several", "pick", "../x", "what", "remove"); !strings.Contains(body, "No file can have that name") {
+		t.Error("a path is a name")
+	}
+}
+
+func mapKeys(m map[string]string) func(func(string) bool) {
+	return func(yield func(string) bool) {
+		for k := range m {
+			if !yield(k) {
+				return
+			}
+		}
+	}
+}
+
+// substringBetween returns what stands between two texts.
+func substringBetween(s, from, to string) string {
+	_, rest, _ := strings.Cut(s, from)
+	got, _, _ := strings.Cut(rest, to)
+	return got
+}
+
+// postForZip sends a form that is answered by a zip.
+func (b *testBrowser) postForZip(path string, pairs ...string) map[string]string {
+	b.t.Helper()
+	body, code := b.post(path, pairs...)
+	if code != 200 {
+		b.t.Fatalf("%d: %s", code, body)
+	}
+	return unzip(b.t.(*testing.T), []byte(body))
+}

@@ -1,0 +1,225 @@
+package filesui
+
+import (
+	"html"
+	"image/jpeg"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"redhen/appliance/files/space"
+)
+
+func TestUploadAndDownload(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	body, _ := b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens", "eggs.txt", "three")
+	wantText(t, body, "2 files are here.", "Kept in 2 houses.", "hens.txt", "eggs.txt")
+	body, _ = b.upload("/files/ada?do=upload", "files", "hens.txt", "brown hens")
+	wantText(t, body, "“hens (2).txt” is here.", "There was another “hens.txt” here before.", "Replace the older one")
+	body, _ = b.post("/files/ada?do=replace", "new", "hens (2).txt", "old", "hens.txt")
+	wantText(t, body, "“hens.txt” is the new one now.", "kept as an older version")
+	if strings.Contains(body, "hens (2).txt") {
+		t.Error("it is there twice")
+	}
+	res := b.do(httptest.NewRequest("GET", "/get/ada/hens.txt", nil))
+	if got := b.readBody(res); got != "brown hens" {
+		t.Errorf("got %q", got)
+	}
+	for name, want := range map[string]string{"Content-Type": "text/plain; charset=utf-8", "Content-Security-Policy": "sandbox", "Content-Disposition": "inline"} {
+		if !strings.Contains(res.Header.Get(name), want) {
+			t.Errorf("%s: %q", name, res.Header.Get(name))
+		}
+	}
+	r := httptest.NewRequest("GET", "/get/ada/hens.txt?save", nil)
+	r.Header.Set("Range", "bytes=6-9")
+	res = b.do(r)
+	if got := b.readBody(res); res.StatusCode != http.StatusPartialContent || got != "hens" || !strings.HasPrefix(res.Header.Get("Content-Disposition"), "attachment") {
+		t.Errorf("%d %q %v", res.StatusCode, got, res.Header)
+	}
+	r = httptest.NewRequest("GET", "/get/ada/hens.txt", nil)
+	r.Header.Set("If-None-Match", res.Header.Get("ETag"))
+	if res = b.do(r); res.StatusCode != http.StatusNotModified {
+		t.Errorf("unchanged: %d", res.StatusCode)
+	}
+	body, _ = b.upload("/files/ada?do=upload", "files")
+	wantText(t, body, "Please choose a file first.")
+}
+
+// TestDownload_SupportsVideoSeeking: a film is shown in the page, and a browser gets the part of it that
+// somebody jumps to: the middle, the end, and what is left.
+func TestDownload_SupportsVideoSeeking(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	video := strings.Repeat("0123456789", 300_000) // three chunks
+	b.upload("/files/ada?do=upload", "files", "hens.mp4", video)
+	body, _ := b.get("/files/ada/hens.mp4")
+	wantText(t, body, `<video src="/get/ada/hens.mp4" controls preload="metadata">`)
+	get := func(byteRange, tag string) (*http.Response, string) {
+		r := httptest.NewRequest("GET", "/get/ada/hens.mp4", nil)
+		r.Header.Set("Range", byteRange)
+		if tag != "" {
+			r.Header.Set("If-Range", tag)
+		}
+		res := b.do(r)
+		return res, b.readBody(res)
+	}
+	for byteRange, want := range map[string]string{
+		"bytes=0-": video, "bytes=1048570-1048580": video[1048570:1048581], "bytes=-7": video[len(video)-7:], "bytes=2999990-9999999": video[2999990:],
+	} {
+		res, got := get(byteRange, "")
+		if got != want || res.StatusCode != http.StatusPartialContent || res.Header.Get("Content-Type") != "video/mp4" || res.Header.Get("Accept-Ranges") != "bytes" {
+			t.Errorf("%s: %d, %d bytes, %v", byteRange, res.StatusCode, len(got), res.Header)
+		}
+	}
+	if res, _ := get("bytes=3000000-", ""); res.StatusCode != http.StatusRequestedRangeNotSatisfiable {
+		t.Errorf("beyond the end: %d", res.StatusCode)
+	}
+	if res, got := get("bytes=5-6", `"another version"`); res.StatusCode != http.StatusOK || got != video {
+		t.Errorf("of another version: %d, %d bytes", res.StatusCode, len(got))
+	}
+}
+
+// TestFileAction_StaleFormChangesNothing: a page that is old by the time somebody sends it changes nothing,
+// and leads to where the file is now.
+func TestFileAction_StaleFormChangesNothing(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	b.upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
+	b.post("/files/ada/hens.txt?do=rename", "name", "our hens.txt")
+	for _, old := range [][3]string{{"rename", "name", "the hens.txt"}, {"move", "to", "/"}, {"remove", "", ""}} {
+		if old[0] == "move" {
+			b.post("/files/ada?do=mkdir", "folder", "Garden")
+			old[2] = "/Garden"
+		}
+		body, code := b.post("/files/ada/hens.txt?do="+old[0], old[1], old[2])
+		if code != http.StatusOK {
+			t.Errorf("%s: %d", old[0], code)
+		}
+		wantText(t, body, "Somebody else gave “hens.txt” another name or place in the meantime", "nothing is lost", "our hens.txt")
+	}
+	if got := b.readBody(b.do(httptest.NewRequest("GET", "/get/ada/our%20hens.txt", nil))); got != "red hens" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestFolder_CreateRenameMoveAndSearch(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	body, _ := b.post("/files/ada?do=mkdir", "folder", "Garden")
+	wantText(t, body, "The folder “Garden” is made.")
+	body, code := b.post("/files/ada?do=mkdir", "folder", "Garden")
+	if code != http.StatusUnprocessableEntity {
+		t.Errorf("%d", code)
+	}
+	wantText(t, body, "Something of that name is here already.", `value="Garden"`)
+	body, _ = b.post("/files/ada?do=mkdir", "folder", " ")
+	wantText(t, body, "Please give the folder a name.")
+	body, _ = b.post("/files/ada?do=mkdir", "folder", "a/b")
+	wantText(t, body, "No file can have that name here.")
+	b.upload("/files/ada?do=upload", "files", "a.txt", "x")
+	body, _ = b.post("/files/ada/a.txt?do=rename", "name", "b.txt")
+	wantText(t, body, "“a.txt” is called “b.txt” now.", "Undo")
+	body, _ = b.post("/files/ada/b.txt?do=rename", "name", "Garden")
+	wantText(t, body, "Something of that name is here already.")
+	body, _ = b.post("/files/ada/b.txt?do=rename", "name", "x/y")
+	wantText(t, body, "No file can have that name here.")
+	body, _ = b.post("/files/ada/b.txt?do=move", "to", "/Garden")
+	wantText(t, body, "“b.txt” is in “Garden” now.")
+	body, _ = b.get("/files/ada/Garden")
+	wantText(t, body, "b.txt", `href="/files/ada"`)
+	body, _ = b.get("/files/ada?q=B.T")
+	wantText(t, body, "Found for “B.T”", "b.txt", "/Garden")
+	body, _ = b.get("/files/ada?q=nothing")
+	wantText(t, body, "Nothing has “nothing” in its name.")
+}
+
+var versionFieldPattern = regexp.MustCompile(`name="version" value="([^"]+)"`)
+
+func TestVersions_ListDownloadAndRestore(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	b.upload("/files/ada?do=upload", "files", "a.txt", "first")
+	b.upload("/files/ada?do=upload", "files", "a.txt", "second")
+	b.post("/files/ada?do=replace", "new", "a (2).txt", "old", "a.txt")
+	body, _ := b.get("/files/ada/a.txt")
+	wantText(t, body, "<pre class=\"preview\">second</pre>", "Older versions", "the newest", "by Ada Brown")
+	v := versionFieldPattern.FindStringSubmatch(body)
+	if v == nil {
+		t.Fatal("no version")
+	}
+	res := b.do(httptest.NewRequest("GET", "/get/ada/a.txt?version="+url.QueryEscape(v[1]), nil))
+	if got := b.readBody(res); got != "first" {
+		t.Errorf("the old version: %q", got)
+	}
+	body, _ = b.post("/files/ada/a.txt?do=restore", "version", v[1])
+	wantText(t, body, "<pre class=\"preview\">first</pre>", "is the newest again")
+	if _, code := b.get("/get/ada/a.txt?version=nonsense"); code != http.StatusNotFound {
+		t.Errorf("a version of nothing: %d", code)
+	}
+}
+
+// TestStorageErrors_AreExplainedToUser: what goes wrong below is a sentence, and nothing else.
+func TestStorageErrors_AreExplainedToUser(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	w.storeFor("ada").InjectError(space.ErrFull)
+	body, _ := b.upload("/files/ada?do=upload", "files", "a.txt", "x")
+	wantText(t, body, "No file could be stored.", "There is no room left for this.", "they make room at once", "What others have removed keeps its room")
+	w.storeFor("ada").InjectError(os.ErrInvalid)
+	body, _ = b.post("/files/ada?do=mkdir", "folder", "x")
+	if strings.Contains(body, "invalid argument") {
+		t.Errorf("an error of the program is shown: %s", body)
+	}
+	wantText(t, body, "Something went wrong inside this box.")
+}
+
+func TestUpload_TruncatedFileIsNotStored(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	body, _ := b.postRaw("/files/ada?do=upload", "multipart/form-data; boundary=x", strings.NewReader("--x\r\nContent-Disposition: form-data; name=files; filename=a.txt\r\n\r\nhalf a fi"))
+	wantText(t, body, "No file could be stored.")
+	if body, _ = b.get("/files/ada"); strings.Contains(body, "a.txt") {
+		t.Error("half a file is there")
+	}
+}
+
+// TestThumbnail_FallsBackToIcon: a list shows what photos show, and an icon for what cannot be drawn;
+// no browser draws a broken picture.
+func TestThumbnail_FallsBackToIcon(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	b.upload("/files/ada?do=upload", "files", "sunset.jpg", testJPEG(), "broken.jpg", "\xff\xd8\xff\xe0 no picture", "hens.txt", "red hens")
+	body, _ := b.get("/files/ada")
+	if n := strings.Count(body, `src="/small/ada/`); n != 2 {
+		t.Errorf("%d small pictures in %s", n, body)
+	}
+	thumbnailURL := html.UnescapeString(findAttrValue(t, body, `src="`, "/small/ada/sunset.jpg"))
+	for range 2 {
+		res := b.do(httptest.NewRequest("GET", thumbnailURL, nil))
+		img, err := jpeg.Decode(res.Body)
+		if res.StatusCode != http.StatusOK || err != nil || img.Bounds().Dx() != thumbnailSize || !strings.Contains(res.Header.Get("Cache-Control"), "immutable") {
+			t.Fatalf("%d, %v", res.StatusCode, err)
+		}
+	}
+	for _, path := range []string{"/small/ada/broken.jpg", "/small/ada/hens.txt"} {
+		for range 2 {
+			res := b.do(httptest.NewRequest("GET", path, nil))
+			if body := b.readBody(res); res.StatusCode != http.StatusOK || res.Header.Get("Content-Type") != "image/svg+xml" || !strings.HasSuffix(strings.TrimSpace(body), "</svg>") {
+				t.Errorf("%s: %d %s", path, res.StatusCode, body)
+			}
+		}
+	}
+	for _, path := range []string{"/small/ada/nothing.jpg", "/small/ben/sunset.jpg"} {
+		if res := b.do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusNotFound {
+			t.Errorf("%s: %d", path, res.StatusCode)
+		}
+	}
+}
+
+// findAttrValue returns the value of an attribute that begins so.
+func findAttrValue(t *testing.T, body, name, prefix string) string {
+	t.Helper()
+	_, rest, ok := strings.Cut(body, name+prefix)
+	if !ok {
+		t.Fatalf("no %s%s in %s", name, prefix, body)
+	}
+	rest, _, _ = strings.Cut(rest, `"`)
+	return prefix + rest
+}

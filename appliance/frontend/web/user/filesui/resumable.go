@@ -1,0 +1,264 @@
+package filesui
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/upload"
+	"redhen/raftnode/storage/manifest"
+)
+
+// The protocol of uploads in pieces, for the script of the pages; without it the
+// same form sends everything at once. Small files come in bundles: see member. All answers are JSON.
+//
+//	POST /upload/SPACE/PATH?size=N&modified=MS   begins, or finds what is under way: {"id", "at"}; files that are
+//	                                             alike in all that differ by &key=…
+//	POST /upload/SPACE/PATH?folder=1             makes a folder, and those above it: {"begin"}, where to send what is in it
+//	GET  /uploads/ID                             how far it is: {"id", "at", "done"}
+//	PUT  /uploads/ID?at=N                        bytes from N on; 409 when N is not where it is
+//	POST /uploads/ID/stop                        gives it up
+//	POST /files/SPACE/FOLDER?do=uploaded         ids of finished ones: the page that says what became of them
+//
+// What went wrong comes as {"why"}: a sentence; with "again" when it is worth trying.
+type uploadResponse struct {
+	ID                 string `json:"id,omitempty"`
+	FolderUploadURL    string `json:"begin,omitempty"`
+	Offset             int64  `json:"at"`
+	Done               bool   `json:"done,omitempty"`
+	Copies             int    `json:"kept,omitempty"`
+	ErrorText          string `json:"why,omitempty"`
+	Retry              bool   `json:"again,omitempty"`
+	ThumbnailUploadURL string `json:"draw,omitempty"` // see Inbox
+
+	Files []bundleEntryResult `json:"files,omitempty"` // of a bundle
+}
+
+func (q *pageRequest) writeUploadResponse(code int, a uploadResponse) error {
+	q.W.Header().Set("Content-Type", "application/json")
+	q.W.WriteHeader(code)
+	if err := json.NewEncoder(q.W).Encode(a); err != nil {
+		return nil // the browser left
+	}
+	return nil
+}
+
+// writeUploadState answers for an upload, or for what went wrong with it.
+func (q *pageRequest) writeUploadState(id string, st upload.Progress, err error) error {
+	a := uploadResponse{ID: id, Offset: st.Offset, Done: st.Done, Copies: st.Result.Copies}
+	switch {
+	case err == nil:
+		return q.writeUploadResponse(http.StatusOK, a)
+	case errors.Is(err, upload.ErrWrongOffset):
+		a.Retry = true
+		return q.writeUploadResponse(http.StatusConflict, a)
+	case errors.Is(err, upload.ErrBusy):
+		a.Retry, a.ErrorText = true, q.Translate("upload.busy")
+		return q.writeUploadResponse(http.StatusServiceUnavailable, a)
+	case errors.Is(err, upload.ErrUnknownUpload):
+		a.ErrorText = q.Translate("upload.unknown")
+		return q.writeUploadResponse(http.StatusNotFound, a)
+	}
+	explanation := q.explainUploadError(err)
+	a.ErrorText, a.Retry = explanation.String(), errors.Is(err, space.ErrUploadTruncated)
+	return q.writeUploadResponse(explanation.Status, a)
+}
+
+// explainUploadError says why an upload went wrong, and logs what nobody can explain.
+func (q *pageRequest) explainUploadError(err error) space.UserError {
+	explanation := space.ExplainErrorIn(q.Translator, err)
+	if explanation.Status == http.StatusInternalServerError {
+		q.Logger.Error("upload", "err", err)
+	}
+	return explanation
+}
+
+// uploadFileStore is a file on its way to its place.
+type uploadFileStore struct {
+	*space.FS
+	path          string
+	modified      time.Time
+	uploadTarget  *UploadTarget        // if not nil, it says where the name of path goes
+	createParents bool                 // the folders of path are made if they are missing
+	folders       *space.FolderCreator // of the files that come with it
+}
+
+var _ upload.Store = uploadFileStore{}
+
+// CreateFile implements upload.Store.
+func (a uploadFileStore) CreateFile(ctx context.Context, c manifest.Content) (space.WriteResult, error) {
+	if a.uploadTarget == nil && !a.createParents {
+		return a.AddUnique(ctx, a.path, c, a.modified)
+	}
+	dir, name := space.Split(a.path)
+	if a.uploadTarget != nil {
+		dir = a.uploadTarget.ChooseFolder(ctx, a.FS, name, c, a.modified)
+	}
+	dir, err := a.folders.EnsureFolder(ctx, dir)
+	if err != nil {
+		return space.WriteResult{}, err
+	}
+	return a.AddUnique(ctx, space.Join(dir, name), c, a.modified)
+}
+
+func (q *pageRequest) handleBeginUpload() error {
+	q.R.SetPathValue("path", space.SanitizePath(q.R.PathValue("path")))
+	p, err := q.resolvePath()
+	if err != nil {
+		return q.drainAndReject(err)
+	}
+	if key := q.R.URL.Query().Get("bundle"); key != "" {
+		return p.receiveBundle(key)
+	}
+	if q.R.FormValue("folder") != "" {
+		at, err := p.fs.EnsureFolder(q.R.Context(), p.path)
+		if err != nil {
+			return q.writeUploadError(err)
+		}
+		return q.writeFolderResponse(p.urlFor("/upload", at))
+	}
+	return p.beginFileUpload()
+}
+
+func (q *pageRequest) writeFolderResponse(uploadURL string) error {
+	return q.writeUploadResponse(http.StatusOK, uploadResponse{FolderUploadURL: uploadURL})
+}
+
+func (q *pageRequest) writeUploadError(err error) error {
+	return q.writeUploadState("", upload.Progress{}, err)
+}
+
+func (p pathRequest) beginFileUpload() error {
+	q := p.pageRequest
+	size, err := strconv.ParseInt(q.R.FormValue("size"), 10, 64)
+	if err != nil || size < 0 {
+		return q.writeUploadError(space.ErrUploadTruncated)
+	}
+	if err := p.checkUploadDestination(); err != nil { // better now than after all of it was sent
+		return q.writeUploadError(err)
+	}
+	f := upload.FileSpec{Owner: q.User.Account, Space: p.spaceName, Path: p.path, Size: size, Key: q.R.FormValue("key")}
+	a := uploadFileStore{FS: p.fs, path: p.path, uploadTarget: p.uploadTarget, folders: p.fs.NewFolderCreator()}
+	if p.uploadTarget != nil {
+		f.Space = "" // it is no upload to that path
+	}
+	if ms, err := strconv.ParseInt(q.R.FormValue("modified"), 10, 64); err == nil && ms != 0 {
+		f.ModTimeMillis, a.modified = ms, time.UnixMilli(ms)
+	}
+	uploadCtx := context.WithoutCancel(q.R.Context()) // until Run ends
+	id, at, err := q.uploads.Begin(uploadCtx, f, a)
+	if err == nil {
+		err = p.fs.CheckFreeSpace(q.R.Context(), size-at)
+	}
+	if _, name := space.Split(p.path); err == nil && p.uploadTarget != nil {
+		return q.writeUploadResponse(http.StatusOK, uploadResponse{ID: id, Offset: at, ThumbnailUploadURL: p.uploadTarget.ThumbnailUploadURL(name, id)})
+	}
+	return q.writeUploadState(id, upload.Progress{Offset: at}, err)
+}
+
+// checkUploadDestination reports why nothing can be put where a path leads to.
+func (p pathRequest) checkUploadDestination() error {
+	dir, name := space.Split(p.path)
+	if name == "" {
+		return space.ErrIsDirectory
+	}
+	if p.uploadTarget != nil {
+		return nil
+	}
+	info, err := p.fs.Stat(p.R.Context(), dir)
+	switch {
+	case errors.Is(err, space.ErrNotFound):
+		return space.ErrNoParent
+	case err == nil && !info.IsDir:
+		return space.ErrNotDirectory
+	}
+	return err
+}
+
+func (q *pageRequest) handleUploadStatus() error {
+	id := q.R.PathValue("id")
+	st, err := q.uploads.Progress(q.User.Account, id)
+	return q.writeUploadState(id, st, err)
+}
+
+func (q *pageRequest) handleUploadPiece() error {
+	id := q.R.PathValue("id")
+	at, err := strconv.ParseInt(q.R.URL.Query().Get("at"), 10, 64)
+	if err != nil {
+		return q.writeUploadState(id, upload.Progress{}, upload.ErrWrongOffset)
+	}
+	st, err := q.uploads.WritePiece(q.R.Context(), q.User.Account, id, at, &idleTimeoutReader{q.R.Body, http.NewResponseController(q.W)})
+	return q.writeUploadState(id, st, err)
+}
+
+func (q *pageRequest) handleAbortUpload() error {
+	id := q.R.PathValue("id")
+	err := q.uploads.Abort(q.User.Account, id)
+	return q.writeUploadState(id, upload.Progress{}, err)
+}
+
+// uploadIdleTimeout is how long a piece waits for its next bytes. A phone that was locked says no
+// good-bye, and comes again with the same piece.
+const uploadIdleTimeout = 15 * time.Second
+
+// idleTimeoutReader ends when nothing comes for too long.
+type idleTimeoutReader struct {
+	io.Reader
+	controller *http.ResponseController
+}
+
+// Read reads on.
+func (b *idleTimeoutReader) Read(p []byte) (int, error) {
+	_ = b.controller.SetReadDeadline(time.Now().Add(uploadIdleTimeout)) // not every test has a line
+	n, err := b.Reader.Read(p)
+	if err != nil {
+		_ = b.controller.SetReadDeadline(time.Time{}) // the server listens on, for the browser's leaving
+	}
+	return n, err
+}
+
+// handleUploadsFinished says what became of uploads in pieces, as of those in a form. Of very many, and after a start, the box
+// does not know all: it is told how many were sent, or how many more.
+func (p pathRequest) handleUploadsFinished() error {
+	f, err := p.ParseForm()
+	if err != nil {
+		return err
+	}
+	var u uploadSummary
+	for _, id := range p.R.Form["id"] {
+		for _, a := range p.completedUploads(id) {
+			u.addFile(p, a)
+		}
+	}
+	more, _ := strconv.Atoi(f.Get("more")) // what is no number counts as none
+	sent, _ := strconv.Atoi(f.Get("sent"))
+	if u.newCount > 0 {
+		u.newCount += max(0, more, sent-u.newCount-u.duplicateCount)
+	}
+	if f.Get("stopped") != "" {
+		u.addMessage(p.Translate("upload.stopped"))
+	}
+	names, reasons := p.R.Form["failed"], p.R.Form["why"]
+	for i, name := range names {
+		if i < len(reasons) {
+			u.hasFailures = true
+			u.addMessage(p.Translate("upload.failed", "name", name, "why", reasons[i]))
+		}
+	}
+	if more, err := strconv.Atoi(f.Get("unnamed")); err == nil && more > 0 {
+		u.omittedMessages += more
+	}
+	if p.uploadTarget != nil {
+		return p.respondViaTarget(&u)
+	}
+	if u.isEmpty() {
+		p.Redirect(p.urlFor("/files", p.path)) // it was stopped, or had nothing but folders
+		return nil
+	}
+	return p.redirectToFolder(p.path, u.flashMessage(p))
+}

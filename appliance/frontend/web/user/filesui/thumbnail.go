@@ -1,0 +1,74 @@
+package filesui
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/filetype"
+)
+
+const (
+	thumbnailSize    = 128              // of a small picture in a list, in pixels
+	thumbnailTimeout = 15 * time.Second // how long one may take to be made
+)
+
+// handleThumbnail answers with the small picture of a file. Whatever is in the way, there is an icon:
+// a list has no broken pictures.
+func (q *pageRequest) handleThumbnail() error {
+	p, err := q.resolvePath()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(q.R.Context(), thumbnailTimeout)
+	defer cancel()
+	q.R = q.R.WithContext(ctx)
+	file, err := p.openRequestedVersion()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	h := q.W.Header()
+	h.Set("Cache-Control", "private, max-age=2592000, immutable") // its address names the version
+	h.Set("Content-Type", "image/jpeg")
+	b, err := q.cfg.Thumbnails.Generate(ctx, file, thumbnail.Size{Width: thumbnailSize, Height: thumbnailSize, Crop: true})
+	if err != nil {
+		class, final := iconClassOf(file, errors.Is(err, thumbnail.ErrNoThumbnail))
+		if !final { // it may be there later
+			h.Set("Cache-Control", "no-store")
+		}
+		h.Set("Content-Type", "image/svg+xml")
+		if b, err = q.renderIconSVG(class); err != nil {
+			return err
+		}
+	}
+	q.W.WriteHeader(http.StatusOK)
+	q.W.Write(b) // the browser may have left
+	return nil
+}
+
+// renderIconSVG is the drawing of a class as a picture of its own, where it covers that in the list.
+func (q *pageRequest) renderIconSVG(c filetype.Category) ([]byte, error) {
+	inline, err := q.RenderFragment("files", "icon-kind", string(c))
+	const head = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="-1.4 -1.4 34.8 34.8"><style>` +
+		`:root{color:#2b211b;--card:#fffdf8;--roof:#b0432a;--soft:#6b5f55}@media(prefers-color-scheme:dark){:root{color:#f4eade;--card:#261f1a;--roof:#c65a40;--soft:#b9aa9b}}` +
+		`path,circle{stroke:currentColor;stroke-width:1.3;stroke-linejoin:round;stroke-linecap:round}.sheet{fill:var(--card)}.mark{fill:var(--roof);stroke:none}.line{fill:none;stroke:var(--soft)}</style>`
+	_, shapes, _ := strings.Cut(inline, ">")
+	return []byte(head + shapes), err
+}
+
+// iconClassOf tells which icon stands for a file: by its bytes if it will never have a picture,
+// which is final, else by its name.
+func iconClassOf(file *space.File, noThumbnail bool) (c filetype.Category, final bool) {
+	if noThumbnail {
+		if kind, err := file.DetectKind(); err == nil {
+			return kind.Category, true
+		}
+	}
+	named, _ := filetype.FromName(file.Info().Name)
+	return named.Category, false
+}

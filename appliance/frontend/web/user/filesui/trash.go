@@ -1,0 +1,180 @@
+package filesui
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/trash"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// trashBody is what can come back.
+type trashBody struct {
+	Space, FilesURL, RestoreURL string
+	Entries                     []trashRow
+	NextPageURL                 string
+	URL, RootTitle              string
+	CanPurge                    bool               // is offered
+	PurgeBlockedReason          string             // why nothing can be removed for good
+	AutoPurgeEvents             []status.EventLine // for room, the latest first
+}
+
+// maxAutoPurgeEvents is how many lines of the diary the page repeats.
+const maxAutoPurgeEvents = 5
+
+type trashRow struct {
+	entryRow
+	NodeID, DeletedAt, DeletedBy string
+	FromRejectedWrite            bool
+	PurgedFileCount              int
+}
+
+func (q *pageRequest) handleTrashPage() error {
+	p, err := q.resolvePath()
+	if err != nil {
+		return err
+	}
+	entries, next, err := p.fs.ListTrash(q.R.Context(), q.R.URL.Query().Get("from"), 100)
+	if err != nil {
+		return err
+	}
+	body := trashBody{Space: p.spaceName, FilesURL: p.urlFor("/files", "/"), RestoreURL: p.urlFor("/files", "/") + "?do=undo", URL: p.urlFor("/removed", "")}
+	if body.PurgeBlockedReason, err = q.describePurgeBlocker(); err != nil {
+		return err
+	}
+	body.RootTitle, body.CanPurge = p.rootTitle(), body.PurgeBlockedReason == "" && p.canManage()
+	if p.isPersonalSpace() {
+		if body.AutoPurgeEvents, err = q.cfg.Status.EarlyPurgeEvents(q.User.Account, q.Translator, maxAutoPurgeEvents); err != nil {
+			return err
+		}
+	}
+	if next != "" {
+		body.NextPageURL = "?from=" + url.QueryEscape(next)
+	}
+	users := q.userNames()
+	for _, g := range entries {
+		body.Entries = append(body.Entries, trashRow{entryRow: p.newEntryRow(g.Info, true), NodeID: g.NodeID.String(), DeletedAt: q.FormatTime(g.DeletedAt), DeletedBy: users[g.DeletedBy], FromRejectedWrite: g.IsRejectedWrite, PurgedFileCount: g.PurgedFiles})
+	}
+	return q.Render("removed", page.Page{Title: q.Translate("removed.title"), ActiveTab: "files", Body: body, Wide: true})
+}
+
+// describePurgeBlocker says whose boxes must be updated before anything is removed for good; empty: nobody's.
+func (q *pageRequest) describePurgeBlocker() (string, error) {
+	names, err := q.DescribeOutdatedBoxes(q.Request)
+	if len(names) == 0 {
+		return "", err
+	}
+	return q.Translate("removed.old", "n", len(names), "boxes", q.Translator.JoinList(names)), nil
+}
+
+// purgeConfirmBody is the question before something is removed for good.
+type purgeConfirmBody struct {
+	Names, Text, FreedSpaceText     string
+	OtherReferences                 []remainingReference
+	FormAction, PreviewKey, BackURL string
+	ChangedSincePreview             bool
+}
+
+// remainingReference is an album or a link, and what can be done about it.
+type remainingReference struct{ Text, ActionLabel, Key string }
+
+// handlePurge asks whether one removed thing, or all, shall go for good, and takes the yes.
+func (q *pageRequest) handlePurge() error {
+	p, err := q.resolvePath()
+	node := catalog.Root
+	if which := q.R.PathValue("which"); err == nil && which != "all" {
+		node, err = parseNodeID(which)
+	}
+	if err != nil {
+		return err
+	}
+	preview, err := q.cfg.Trash.Preview(q.R.Context(), q.User.Account, p.spaceName, node)
+	switch {
+	case errors.Is(err, space.ErrBoxOutdated):
+		q.Redirect(p.urlFor("/removed", "")) // it says whose
+	case errors.Is(err, space.ErrNotFound):
+		q.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: q.Translate("forgood.gone")})
+	case err != nil:
+		return err
+	case q.R.Method == http.MethodPost:
+		return p.purgeIfConfirmed(preview)
+	default:
+		return p.renderPurgeConfirmation(preview, false)
+	}
+	return nil
+}
+
+func (p pathRequest) purgeIfConfirmed(preview *trash.PurgePreview) error {
+	f, err := p.ParseForm()
+	if err != nil {
+		return err
+	}
+	if f.Get("seen") != preview.ConfirmationKey() {
+		return p.renderPurgeConfirmation(preview, true)
+	}
+	if err := p.cfg.Trash.Purge(p.R.Context(), preview, p.R.PostForm["also"]); err != nil {
+		return err
+	}
+	p.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: p.Translate("forgood.done", "n", len(preview.Items), "name", collation.DisplayName(preview.Items[0].Entry.Name))})
+	return nil
+}
+
+func (p pathRequest) renderPurgeConfirmation(preview *trash.PurgePreview, changed bool) error {
+	n, first := len(preview.Items), preview.Items[0].Entry
+	body := purgeConfirmBody{
+		Text: p.Translate("forgood.text", "n", n), FreedSpaceText: p.Translate("forgood.frees", "bytes", p.Translator.FormatBytes(preview.FreedBytes)), OtherReferences: p.listRemainingReferences(preview),
+		FormAction: p.R.URL.EscapedPath(), PreviewKey: preview.ConfirmationKey(), BackURL: p.urlFor("/removed", ""), ChangedSincePreview: changed,
+	}
+	if n > 1 {
+		body.Names = summarizeNames(p, preview.Items, func(r catalog.TrashEntry) string { return r.Entry.Name })
+	} else if first.IsDir {
+		body.Text = p.Translate("forgood.text.folder")
+	}
+	if preview.FreedBytes == 0 {
+		body.FreedSpaceText = p.Translate("forgood.frees.nothing")
+	} else if len(preview.Albums) > 0 {
+		body.FreedSpaceText = p.Translate("forgood.frees.albums", "bytes", p.Translator.FormatBytes(preview.FreedBytes))
+	}
+	title := p.Translate("forgood.title", "n", n, "name", collation.DisplayName(first.Name))
+	if n == 2 {
+		title = p.Translate("forgood.title.both")
+	}
+	return p.Render("forgood", page.Page{Title: title, ActiveTab: "files", Body: body})
+}
+
+func (p pathRequest) listRemainingReferences(preview *trash.PurgePreview) (list []remainingReference) {
+	name := func(i space.Info) string { return i.Name }
+	for _, a := range preview.Albums {
+		if len(a.Removable) > 0 {
+			list = append(list, remainingReference{p.Translate("forgood.album", "album", a.Title, "names", summarizeNames(p, a.Removable, name)), p.Translate("forgood.album.out", "album", a.Title), a.Key})
+		}
+		if len(a.NotRemovable) > 0 {
+			list = append(list, remainingReference{Text: p.Translate("forgood.album.theirs", "album", a.Title, "names", summarizeNames(p, a.NotRemovable, name))})
+		}
+		if a.SearchFailed {
+			list = append(list, remainingReference{Text: p.Translate("forgood.album.unknown", "album", a.Title)})
+		}
+	}
+	for _, l := range preview.Links {
+		if l.TargetName = collation.DisplayName(l.TargetName); l.TargetsPurgedItem {
+			list = append(list, remainingReference{Text: p.Translate("forgood.link.own", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt))})
+		} else {
+			list = append(list, remainingReference{p.Translate("forgood.link", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt)), p.Translate("forgood.link.end", "name", l.TargetName), l.Key})
+		}
+	}
+	return list
+}
+
+// summarizeNames names the first few of a list, and counts the rest.
+func summarizeNames[T any](p pathRequest, list []T, name func(T) string) string {
+	var names []string
+	for _, item := range list[:min(len(list), 5)] {
+		names = append(names, name(item))
+	}
+	return p.Translator.FormatFileNames(names, len(list)-len(names))
+}

@@ -1,0 +1,143 @@
+package guestui
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/download"
+	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/media/filetype"
+	"redhen/appliance/media/redact"
+	"redhen/provision/text/collation"
+)
+
+// imageTimeout is how long a picture may take to be made.
+const imageTimeout = time.Minute
+
+// handleThumbnail answers with the small picture of a photo. Whatever is in the way, a row has no broken pictures.
+func (v *guestRequest) handleThumbnail() error {
+	path, err := v.requestedPath()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
+	defer cancel()
+	var jpeg []byte
+	err = v.limits.browseSlots.Do(ctx, func() (err error) {
+		if jpeg, err = v.library.FinalThumbnail(ctx, v.link.Files(), path); err == nil {
+			jpeg, err = redact.RedactBytes(jpeg) // whichever box has made it
+		}
+		return err
+	})
+	switch {
+	case errors.Is(err, space.ErrNotFound):
+		return err
+	case err != nil:
+		return v.writeImage("image/svg+xml", photosui.PlaceholderIcon(path), false)
+	}
+	return v.writeImage("image/jpeg", jpeg, true)
+}
+
+// fullScreenImage makes the picture for a whole screen.
+func (v *guestRequest) fullScreenImage(path string) (jpeg []byte, err error) {
+	ctx, cancel := context.WithTimeout(v.R.Context(), imageTimeout)
+	defer cancel()
+	err = v.limits.cpuSlots.Do(ctx, func() (err error) {
+		if jpeg, err = v.library.FullScreenImage(ctx, v.link.Files(), path); err == nil {
+			jpeg, err = redact.RedactBytes(jpeg)
+		}
+		return err
+	})
+	return jpeg, err
+}
+
+// handleFullScreenImage answers with the large picture of a photo. Without one it has the photo itself, if browsers know its kind, or the small one.
+func (v *guestRequest) handleFullScreenImage() error {
+	path, err := v.requestedPath()
+	if err != nil {
+		return err
+	}
+	jpeg, err := v.fullScreenImage(path)
+	switch k, _ := filetype.FromName(path); {
+	case err == nil:
+		return v.writeImage("image/jpeg", jpeg, true)
+	case errors.Is(err, photos.ErrNoThumbnail) && k.Category == filetype.Image && k.CanDisplayInline():
+		return v.handleDownload()
+	}
+	return v.handleThumbnail()
+}
+
+// writeImage answers with one. Browsers keep none for long: the link may be ended.
+func (v *guestRequest) writeImage(contentType string, b []byte, final bool) error {
+	h := v.W.Header()
+	h.Set("Content-Type", contentType)
+	h.Set("Content-Length", strconv.Itoa(len(b)))
+	if final {
+		h.Set("Cache-Control", "private, max-age=600")
+	}
+	v.W.Write(b) // the browser may have left
+	return nil
+}
+
+// openDownload opens a file. For a photo of which the place cannot be taken out it is a picture that the box has made, if it can.
+func (v *guestRequest) openDownload(path string) (*sharelink.Download, error) {
+	file, err := v.link.OpenDownload(v.R.Context(), path)
+	typeByName, _ := filetype.FromName(path)
+	if !errors.Is(err, sharelink.ErrCannotRedactLocation) || typeByName.Category != filetype.Image {
+		return file, err
+	}
+	jpeg, renderErr := v.fullScreenImage(path)
+	if renderErr != nil {
+		return nil, err
+	}
+	_, name := space.Split(path)
+	k, _ := filetype.FromName(".jpg")
+	if typeByName.MediaType != k.MediaType {
+		name += k.Extension
+	}
+	r := bytes.NewReader(jpeg)
+	return &sharelink.Download{SectionReader: io.NewSectionReader(r, 0, r.Size()), Closer: io.NopCloser(r), Info: space.Info{Name: name, ModTime: v.Now()}, Kind: k}, nil
+}
+
+// handleDownload sends a file, or a part of it. Browsers are told of no kind that they could run.
+func (v *guestRequest) handleDownload() error {
+	path, err := v.requestedPath()
+	if err != nil {
+		return err
+	}
+	return v.limits.LargeFileSlots.Do(v.R.Context(), func() error {
+		file, err := v.openDownload(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		contentType, dispositionType := "application/octet-stream", "attachment"
+		if file.Kind.CanDisplayInline() && file.Kind.Category != filetype.Text {
+			if contentType = file.Kind.MediaType; !v.R.URL.Query().Has("save") {
+				dispositionType = "inline"
+			}
+		}
+		h := v.W.Header()
+		h.Set("Content-Type", contentType)
+		h.Set("Content-Disposition", contentDisposition(dispositionType, file.Kind.NameWithExtension(file.Info.Name)))
+		h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
+		if h.Set("Cache-Control", "private, no-cache"); file.ETag != "" {
+			h.Set("ETag", file.ETag)
+		}
+		download.ServeContent(v.W, v.R, time.Time{}, file)
+		return nil
+	})
+}
+
+func contentDisposition(dispositionType, name string) string {
+	return dispositionType + "; filename*=UTF-8''" + strings.ReplaceAll(url.PathEscape(collation.DisplayName(name)), "'", "%27")
+}

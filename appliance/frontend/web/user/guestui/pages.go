@@ -1,0 +1,307 @@
+// Package guestui is the pages that a link opens, for people outside the circle. They know no session,
+// name nobody but the host, and reach files by package link alone.
+package guestui
+
+import (
+	"crypto/rand"
+	"embed"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/sitehost/shaper"
+)
+
+// Templates are the pages.
+//
+//go:embed templates
+var Templates embed.FS
+
+// PathPrefix begins their addresses; a key follows.
+const PathPrefix = "/s/"
+
+// Pages are the pages. They are safe for concurrent use.
+type Pages struct {
+	links   *sharelink.Manager
+	library *photos.Library
+	limits  *visitorLimits
+}
+
+// New returns the pages.
+func New(links *sharelink.Manager, library *photos.Library, l *shaper.Shaper) *Pages {
+	return &Pages{links, library, newVisitorLimits(l)}
+}
+
+// Routes lists what anybody may ask for.
+func (p *Pages) Routes() map[string]page.Handler {
+	return map[string]page.Handler{
+		"GET /s/{key}":                p.pageHandler((*guestRequest).handleLandingPage),
+		"POST /s/{key}/password":      p.linkHandler((*guestRequest).handlePassword, (*guestRequest).renderError),
+		"GET /s/{key}/folder/{token}": p.pageHandler((*guestRequest).handleFolder),
+		"GET /s/{key}/photo/{token}":  p.pageHandler((*guestRequest).handlePhoto),
+		"GET /s/{key}/print/{token}":  p.pageHandler((*guestRequest).handleThumbnail),
+		"GET /s/{key}/screen/{token}": p.pageHandler((*guestRequest).handleFullScreenImage),
+		"GET /s/{key}/get/{token}":    p.pageHandler((*guestRequest).handleDownload),
+		"GET /s/{key}/zip/{token}":    p.pageHandler((*guestRequest).handleZipAll),
+		"POST /s/{key}/zip":           p.pageHandler((*guestRequest).handleZipSelected),
+
+		"POST /s/{key}/add":                   p.pageHandler((*guestRequest).handleFormUpload),
+		"POST /s/{key}/added":                 p.pageHandler((*guestRequest).handleUploadReport),
+		"POST /s/{key}/add/{guest}/{name...}": p.uploadHandler((*guestRequest).handleBeginUpload),
+		"GET /s/{key}/uploads/{id}":           p.uploadHandler((*guestRequest).handleUploadProgress),
+		"PUT /s/{key}/uploads/{id}":           p.uploadHandler((*guestRequest).handleUploadPart),
+		"POST /s/{key}/uploads/{id}/stop":     p.uploadHandler((*guestRequest).handleCancelUpload),
+
+		"/s/{key}/{rest...}": p.pageHandler(func(v *guestRequest) error { v.Redirect(v.baseURL()); return nil }),
+		PathPrefix:           p.pageHandler(nil), // without a key nothing opens
+	}
+}
+
+// IsGuestFormRequest reports whether a request may come from a form of these pages. They send no referrer, so
+// browsers do not say their origin either; what lets a form in is the key in its address.
+func IsGuestFormRequest(r *http.Request) bool {
+	site := r.Header.Get("Sec-Fetch-Site")
+	return strings.HasPrefix(r.URL.EscapedPath(), PathPrefix) && r.Header.Get("Origin") == "null" && (site == "" || site == "same-origin")
+}
+
+// guestRequest is one request.
+type guestRequest struct {
+	*Pages
+	*page.Request
+	link *sharelink.Visit // nil until the link is known to open
+}
+
+// errPasswordRequired says that the link has a password, and the browser has not shown that it knows it.
+var errPasswordRequired = errors.New("visit: locked")
+
+func (p *Pages) pageHandler(fn func(*guestRequest) error) page.Handler {
+	return p.linkHandler(requireAccess(fn), (*guestRequest).renderError)
+}
+func (p *Pages) uploadHandler(fn func(*guestRequest) error) page.Handler {
+	return p.linkHandler(requireAccess(fn), (*guestRequest).writeUploadError)
+}
+
+// linkHandler opens the link. Whatever goes wrong is answered here: the pages of the circle would name it, and log the key.
+func (p *Pages) linkHandler(fn func(*guestRequest) error, onError func(*guestRequest, error)) page.Handler {
+	return func(q *page.Request) error {
+		q.W.Header().Set("Referrer-Policy", "no-referrer")
+		q.W.Header().Set("X-Robots-Tag", "noindex, nofollow, noarchive")
+		v := &guestRequest{Pages: p, Request: q}
+		link, err := p.links.Open(q.R.Context(), q.R.PathValue("key"))
+		if v.link = link; err == nil {
+			v.W, err = p.limits.Throttle(v.W, v.R, link.CheckStillValid)
+		}
+		if err == nil {
+			err = fn(v)
+		}
+		if err != nil {
+			onError(v, err)
+		}
+		return nil
+	}
+}
+
+// requireAccess lets in who knows the password.
+func requireAccess(fn func(*guestRequest) error) func(*guestRequest) error {
+	return func(v *guestRequest) error {
+		if !v.link.IsUnlockedBy(v.cookieValue(passwordCookieName)) {
+			return errPasswordRequired
+		}
+		if err := v.link.LoadTarget(v.R.Context()); err != nil {
+			return err
+		}
+		v.loadGuestCookie()
+		return fn(v)
+	}
+}
+
+func (v *guestRequest) baseURL() string { return PathPrefix + v.link.Key }
+
+// fileURL is the address of a path below a door, such as "photo".
+func (v *guestRequest) fileURL(route, path string) string {
+	return v.baseURL() + "/" + route + "/" + v.link.PathToken(path)
+}
+
+// requestedPath is what the address names.
+func (v *guestRequest) requestedPath() (string, error) {
+	return v.link.ResolveToken(v.R.Context(), v.R.PathValue("token"))
+}
+
+// The cookies. Each counts for its link alone, and holds at every house.
+const (
+	passwordCookieName = "redhen_link"
+	guestCookieName    = "redhen_guest" // the ID, a dot, the name in base64
+	cookieMaxAge       = 400 * 24 * time.Hour
+)
+
+// cookieScope returns the name and the path of a cookie. On https it is one that none of the circle's sites can set; see package cookie.
+func (v *guestRequest) cookieScope(name string) (_, path string) {
+	if v.R.TLS != nil {
+		return fmt.Sprintf("__Host-%s_%x", name, v.link.Hash[:6]), "/"
+	}
+	return name, v.baseURL()
+}
+
+func (v *guestRequest) cookieValue(name string) string {
+	name, _ = v.cookieScope(name)
+	if c, err := v.R.Cookie(name); err == nil {
+		return c.Value
+	}
+	return ""
+}
+
+func (v *guestRequest) setCookie(name, value string) {
+	name, path := v.cookieScope(name)
+	http.SetCookie(v.W, &http.Cookie{
+		Name: name, Value: value, Path: path, MaxAge: int(cookieMaxAge.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: v.R.TLS != nil,
+	})
+}
+
+func (v *guestRequest) loadGuestCookie() {
+	id, name, _ := strings.Cut(v.cookieValue(guestCookieName), ".")
+	if rawName, err := base64.RawURLEncoding.DecodeString(name); err == nil && v.link.AllowUpload && len(id) >= 16 {
+		v.link.Guest = sharelink.Guest{ID: id, Name: sharelink.CleanGuestName(string(rawName))}
+	}
+}
+
+// saveGuestCookie has the browser keep who its guest is.
+func (v *guestRequest) saveGuestCookie(rawName string) {
+	g := sharelink.Guest{ID: v.link.Guest.ID, Name: sharelink.CleanGuestName(rawName)}
+	if g.ID == "" {
+		g.ID = rand.Text()
+	}
+	if v.link.AllowUpload && g != v.link.Guest {
+		v.link.Guest = g
+		v.setCookie(guestCookieName, g.ID+"."+base64.RawURLEncoding.EncodeToString([]byte(g.Name)))
+	}
+}
+
+func (v *guestRequest) handlePassword() error {
+	f, err := v.ParseForm()
+	if err != nil {
+		return err
+	}
+	proof := ""
+	if len(v.link.Password) > 0 {
+		err = v.limits.cpuSlots.Do(v.R.Context(), func() (err error) {
+			proof, err = v.link.Unlock(v.R.Context(), f.Get("password"))
+			return err
+		})
+	}
+	status := http.StatusForbidden
+	switch wait, throttled := account.RetryDelay(err); {
+	case err == nil:
+		if proof != "" {
+			v.setCookie(passwordCookieName, proof)
+		}
+		v.Redirect(v.baseURL())
+		return nil
+	case throttled:
+		account.SetRetryAfter(v.W.Header(), err)
+		status = http.StatusTooManyRequests
+		f.AddError("password", "visit.password.slow", "wait", v.Translator.FormatWaitTime(wait))
+	case errors.Is(err, account.ErrWrongCredentials):
+		f.AddError("password", "visit.password.wrong")
+	default:
+		return err
+	}
+	return v.renderPage(status, pageData{Title: v.Translate("visit.password"), PasswordForm: f})
+}
+
+// pageData is a page: the frame, and one of its bodies.
+type pageData struct {
+	Title string
+	Flash *page.Flash
+
+	PasswordForm *page.Form
+	Message      *page.Message
+	Grid         *albumGridData
+	Folder       *folderData
+	File         *listingEntry
+	Viewer       *photoViewerData
+
+	// Set by show.
+	Lang, BaseURL         string
+	HostName, CreatorName string // who gets what guests send, and who made the link; empty until the visitor is let in
+	Who                   string // tells the uploads of this link from others in the browser; empty if it takes none
+	IsPostResponse        bool
+}
+
+func (v *guestRequest) renderPage(status int, s pageData) error {
+	s.Lang, s.IsPostResponse = v.Translator.Lang(), v.R.Method == http.MethodPost
+	if v.link != nil {
+		s.BaseURL = v.baseURL()
+	}
+	if v.link != nil && v.link.Target.Path != "" {
+		if s.HostName, s.CreatorName = v.link.HostName, v.link.CreatorName; v.link.AllowUpload {
+			s.Who = s.BaseURL
+		}
+	}
+	html, err := v.RenderFragment("visit", "sheet", s)
+	if err != nil {
+		return err
+	}
+	v.W.Header().Set("Content-Type", "text/html; charset=utf-8")
+	v.W.WriteHeader(status)
+	v.W.Write([]byte(html)) // the browser may have left
+	return nil
+}
+
+// renderError answers with a page that says why.
+func (v *guestRequest) renderError(err error) {
+	s, status := pageData{Title: v.Translate("visit.password"), PasswordForm: v.NewFormWithValues(nil)}, http.StatusForbidden
+	if !errors.Is(err, errPasswordRequired) {
+		userErr := v.userError(err)
+		s, status = pageData{Title: userErr.Problem, Message: &page.Message{Title: userErr.Problem, Text: userErr.Advice}}, userErr.Status
+		if v.link != nil && v.R.URL.Path != v.baseURL() && !errors.Is(err, sharelink.ErrLinkGone) {
+			s.Message.Link, s.Message.LinkText = v.baseURL(), v.Translate("back")
+		}
+	}
+	if err := v.renderPage(status, s); err != nil {
+		v.Logger.Error("page of a link", "err", err)
+	}
+}
+
+// userError returns an error in words for somebody who knows nothing of circles. With status 503 it passes by itself.
+func (v *guestRequest) userError(err error) space.UserError {
+	for _, mapping := range []struct {
+		err                   error
+		status                int
+		problemKey, adviceKey string
+	}{
+		{sharelink.ErrLinkGone, http.StatusNotFound, "visit.ended", "visit.ended.do"},
+		{sharelink.ErrSuspended, http.StatusServiceUnavailable, "visit.rests", "visit.rests.do"},
+		{sharelink.ErrTimeUnknown, http.StatusServiceUnavailable, "visit.rests", "visit.time.do"},
+		{shaper.ErrBusy, http.StatusServiceUnavailable, "visit.busy", "visit.busy.do"},
+		{shaper.ErrMonthlyQuotaExceeded, http.StatusServiceUnavailable, "visit.rests", "visit.spent.do"},
+		{errPasswordRequired, http.StatusForbidden, "visit.password", "visit.locked.do"},
+		{sharelink.ErrCannotRedactLocation, http.StatusConflict, "visit.place", "visit.place.do"},
+		{sharelink.ErrNotPhotoOrVideo, http.StatusUnsupportedMediaType, "visit.no-photo", "visit.no-photo.do"},
+		{sharelink.ErrUploadLimitReached, http.StatusInsufficientStorage, "visit.enough", "visit.enough.do"},
+		{sharelink.ErrGuestNameMissing, http.StatusBadRequest, "visit.no-name", "visit.no-name.do"},
+		{space.ErrFull, http.StatusInsufficientStorage, "visit.full", "visit.full.do"},
+		{space.ErrNotFound, http.StatusNotFound, "visit.missing", "visit.missing.do"},
+		{space.ErrIsDirectory, http.StatusNotFound, "visit.missing", "visit.missing.do"},
+		{space.ErrNotDirectory, http.StatusNotFound, "visit.missing", "visit.missing.do"},
+		{space.ErrReadOnly, http.StatusForbidden, "visit.takes-none", "visit.takes-none.do"},
+		{space.ErrBadName, http.StatusBadRequest, "visit.no-photo", "visit.no-photo.do"},
+		{page.ErrFormTooLarge, http.StatusBadRequest, "visit.cut", "visit.cut.do"},
+		{space.ErrUploadTruncated, http.StatusBadRequest, "visit.cut", "visit.cut.do"},
+	} {
+		if errors.Is(err, mapping.err) {
+			return space.UserError{Status: mapping.status, Problem: v.Translate(mapping.problemKey), Advice: v.Translate(mapping.adviceKey)}
+		}
+	}
+	if space.ExplainError(err).Status == http.StatusInternalServerError && v.R.Context().Err() == nil {
+		v.Logger.Error("page of a link", "route", v.R.Pattern, "err", err)
+	}
+	return space.UserError{Status: http.StatusServiceUnavailable, Problem: v.Translate("visit.away"), Advice: v.Translate("visit.away.do")}
+}

@@ -1,0 +1,224 @@
+// Package importui is the pages on which people bring in the photos of a disk or an export:
+// choose, look, say yes, and see how far it is.
+package importui
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"slices"
+	"time"
+
+	"redhen/appliance/feature/importer"
+	"redhen/appliance/feature/importer/jobs"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/board/removable"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Templates are the pages of this package.
+//
+//go:embed templates
+var Templates embed.FS
+
+// basePath is the address of the pages.
+const basePath = "/photos/bring"
+
+// Config is what the box has for bringing in.
+type Config struct {
+	Jobs *jobs.Manager
+	// ListVolumes lists what is plugged in; nil: the box sees no disks.
+	ListVolumes func() []removable.Volume
+}
+
+// Pages are the pages. All fields are needed.
+type Pages struct {
+	Config
+	Spaces interface {
+		Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
+	}
+	Users interface {
+		Accounts() ([]circlestate.Account, error)
+	}
+	Status status.Reporter
+
+	diskLoans loanTable
+}
+
+// Routes are for people who are logged in.
+func (p *Pages) Routes() map[string]page.Handler {
+	return map[string]page.Handler{
+		"GET " + basePath:                 p.handleImportPage,
+		"GET /live/bring":                 p.handleLiveJob,
+		"GET /live/bring/disks":           p.handleLiveDisks,
+		"POST " + basePath + "/look":      p.handleScan,
+		"POST " + basePath + "/lend":      p.handleLendDisk,
+		"POST " + basePath + "/yes":       p.handleConfirm,
+		"POST " + basePath + "/stop":      p.handleStop,
+		"POST " + basePath + "/zips":      p.handleRemoveZips,
+		"GET " + basePath + "/undo/{id}":  p.handleUndoPage,
+		"POST " + basePath + "/undo/{id}": p.handleUndo,
+	}
+}
+
+func (p *Pages) userFS(q *page.Request) (*space.FS, error) {
+	return p.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
+}
+
+func newJobSpec(q *page.Request, title string) jobs.Request {
+	return jobs.Request{Account: q.User.Account, Space: q.User.LoginName, Title: title, Lang: q.Translator.Lang()}
+}
+
+func newPage(q *page.Request, body any) page.Page {
+	return page.Page{Title: q.Translate("bring.title"), ActiveTab: "home", ExtraStylesheet: "bring.css", Body: body}
+}
+
+// handleImportPage shows the person's import, or else where one could come from.
+func (p *Pages) handleImportPage(q *page.Request) error {
+	from := q.R.URL.Query().Get("from")
+	job, ok := p.Jobs.JobForUser(q.User.Account)
+	if !ok || from != "" && !job.Stage.IsActive() || isResultStale(job, q.Now()) && !q.R.URL.Query().Has("last") {
+		return p.renderSourcePicker(q, from)
+	}
+	pg := newPage(q, p.newJobView(q, job))
+	pg.AutoUpdates = job.Stage.IsActive() || job.Stage == jobs.StageDone
+	return q.Render("bring-job", pg)
+}
+
+// resultDisplayTime is how long the page stays on the result of an import after it was seen.
+const resultDisplayTime = 10 * time.Minute
+
+// isResultStale reports whether the end of a job is no news any more.
+func isResultStale(job jobs.Job, now time.Time) bool {
+	return !job.ResultSeenAt.IsZero() && (job.Stage == jobs.StageUndone || now.Sub(job.ResultSeenAt) > resultDisplayTime)
+}
+
+// redirectToImportPage leads to the page, and says why not if nothing was begun.
+func redirectToImportPage(q *page.Request, started bool, errorKey string) error {
+	if started {
+		q.Redirect(basePath)
+	} else {
+		q.RedirectFlash(basePath, page.Flash{Text: q.Translate(errorKey), IsError: true})
+	}
+	return nil
+}
+
+func (p *Pages) handleScan(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if id := f.Get("disk"); id != "" {
+		v, ok := p.findReadableVolume(q, id)
+		if !ok {
+			return redirectToImportPage(q, false, "bring.disk.gone")
+		}
+		o := newJobSpec(q, v.Name)
+		o.DiskID = id
+		return redirectToImportPage(q, p.Jobs.StartScan(o), "bring.busy")
+	}
+	files, err := p.userFS(q)
+	if err != nil {
+		return err
+	}
+	s, err := resolveSource(q.R.Context(), files, f.DisplayValue("from"))
+	if err != nil {
+		return err
+	}
+	o := newJobSpec(q, s.Title)
+	o.Paths = s.Paths
+	return redirectToImportPage(q, p.Jobs.StartScan(o), "bring.busy")
+}
+
+func (p *Pages) handleConfirm(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	job, _ := p.Jobs.JobForUser(q.User.Account)
+	if job.Stage.IsActive() { // pressed twice
+		return redirectToImportPage(q, true, "")
+	}
+	if _, ok := p.findReadableVolume(q, job.DiskID); job.DiskID != "" && !ok {
+		return redirectToImportPage(q, false, "bring.disk.gone")
+	}
+	return redirectToImportPage(q, p.Jobs.Confirm(q.User.Account, importer.ID(f.Get("id"))), "bring.stale")
+}
+
+func (p *Pages) handleStop(q *page.Request) error {
+	p.Jobs.StopJob(q.User.Account)
+	return redirectToImportPage(q, true, "")
+}
+
+// removableZips returns the zips of a job that are still as they were, once all their photos are here and no part is missing.
+func (p *Pages) removableZips(q *page.Request, job jobs.Job) (zips []space.Info) {
+	files, err := p.userFS(q)
+	if err != nil || job.Stage != jobs.StageDone || job.Stats.Unreadable > 0 || job.Stats.IsExportIncomplete() {
+		return nil
+	}
+	for zipPath, etag := range job.ZipETags {
+		if info, err := files.Stat(q.R.Context(), zipPath); err == nil && info.ETag() == etag {
+			zips = append(zips, info)
+		}
+	}
+	return zips
+}
+
+func (p *Pages) handleRemoveZips(q *page.Request) error {
+	files, err := p.userFS(q)
+	if err != nil {
+		return err
+	}
+	job, _ := p.Jobs.JobForUser(q.User.Account)
+	zips := p.removableZips(q, job)
+	if len(zips) == 0 {
+		return redirectToImportPage(q, false, "bring.stale")
+	}
+	for _, zip := range zips {
+		if _, err := files.Remove(q.R.Context(), zip.Path, space.WriteOptions{IfMatch: []string{zip.ETag()}}); err != nil && !errors.Is(err, space.ErrNotFound) {
+			return err
+		}
+	}
+	q.RedirectFlash(basePath, page.Flash{Text: q.Translate("bring.zips.removed", "n", len(zips)), Link: "/removed/" + q.User.LoginName, LinkText: q.Translate("files.removed")})
+	return nil
+}
+
+// importFromURL returns what the import in the address is called; space.ErrNotFound when the person has none of that ID.
+func (p *Pages) importFromURL(q *page.Request) (id importer.ID, title string, _ error) {
+	id = importer.ID(q.R.PathValue("id"))
+	if job, ok := p.Jobs.JobForUser(q.User.Account); ok && job.Stats.ID == id {
+		return id, q.Translate("bring.report.name", "source", job.Title), nil
+	}
+	files, err := p.userFS(q)
+	if err != nil {
+		return "", "", err
+	}
+	all, err := importer.NewSpaceStore(files).ListImports(q.R.Context())
+	if err != nil {
+		return "", "", err
+	}
+	at := slices.IndexFunc(all, func(i importer.PastImport) bool { return i.ID == id })
+	if at < 0 {
+		return "", "", space.ErrNotFound
+	}
+	return id, importTitle(all[at]), nil
+}
+
+func (p *Pages) handleUndoPage(q *page.Request) error {
+	id, title, err := p.importFromURL(q)
+	if err != nil {
+		return err
+	}
+	return q.Render("bring-undo", newPage(q, pastImport{ID: id, Title: title}))
+}
+
+func (p *Pages) handleUndo(q *page.Request) error {
+	id, _, err := p.importFromURL(q)
+	if err != nil {
+		return err
+	}
+	return redirectToImportPage(q, p.Jobs.StartUndo(newJobSpec(q, ""), id), "bring.busy")
+}

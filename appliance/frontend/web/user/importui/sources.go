@@ -1,0 +1,147 @@
+package importui
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
+
+	"redhen/appliance/feature/importer"
+	"redhen/appliance/feature/importer/jobs"
+	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/media/filetype"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// maxArchivesScanned is among how many of the newest archives exports are looked for, maxExportsShown how many are shown.
+const maxArchivesScanned, maxExportsShown = 1000, 12
+
+// importSource is a folder among somebody's files, or the parts of an export.
+type importSource struct {
+	Title     string
+	Paths     []string
+	IsFolder  bool
+	Size      int64
+	ParentDir string // the folder that has it, empty for the top
+}
+
+// pastImport is an import that can be undone.
+type pastImport struct {
+	ID                     importer.ID
+	Title, Date, ReportURL string
+}
+
+type sourcePickerData struct {
+	Preselected     *importSource // by the address
+	LastImportTitle string        // the title of the import whose result can still be shown
+	Disks           diskSectionData
+	Archives        []importSource
+	Folders         []space.Info
+	PastImports     []pastImport
+}
+
+func (p *Pages) renderSourcePicker(q *page.Request, from string) error {
+	ctx := q.R.Context()
+	files, err := p.userFS(q)
+	if err != nil {
+		return err
+	}
+	c := sourcePickerData{Disks: p.loadDiskSection(q)}
+	if job, _ := p.Jobs.JobForUser(q.User.Account); job.Stage == jobs.StageDone {
+		c.LastImportTitle = job.Title
+	}
+	if from != "" {
+		s, err := resolveSource(ctx, files, from)
+		if err != nil {
+			return err
+		}
+		c.Preselected = &s
+	}
+	archives, err1 := findExports(ctx, files)
+	rootEntries, err2 := files.List(ctx, "/")
+	imports, err3 := importer.NewSpaceStore(files).ListImports(ctx)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return err
+	}
+	c.Archives = slices.DeleteFunc(archives, func(s importSource) bool {
+		return c.Preselected != nil && slices.Contains(s.Paths, c.Preselected.Paths[0])
+	})
+	c.Folders = slices.DeleteFunc(rootEntries, func(i space.Info) bool {
+		return !i.IsDir || strings.EqualFold(i.Path, importer.PhotosDir) || strings.HasPrefix(i.Name, ".") || filetype.IsSystemFile(i.Name) ||
+			i.Name == string(organizer.KindCalendar) || i.Name == string(organizer.KindAddressBook)
+	})
+	slices.SortFunc(imports, func(a, b importer.PastImport) int { return b.ReportFile.ModTime.Compare(a.ReportFile.ModTime) })
+	for _, i := range imports {
+		c.PastImports = append(c.PastImports, pastImport{i.ID, importTitle(i), q.Translator.FormatRelativeDay(i.ReportFile.ModTime, q.Now()), fileURL(q, i.ReportFile.Path)})
+	}
+	pg := newPage(q, c)
+	pg.AutoUpdates = c.Disks.CanDetectDisks
+	return q.Render("bring", pg)
+}
+
+func importTitle(i importer.PastImport) string { return strings.TrimSuffix(i.ReportFile.Name, ".txt") }
+
+func fileURL(q *page.Request, path string) string {
+	return (&url.URL{Path: "/files/" + q.User.LoginName + path}).EscapedPath()
+}
+
+// findExports returns the newest exports among somebody's files.
+func findExports(ctx context.Context, files *space.FS) ([]importSource, error) {
+	var all []space.Info
+	for info, err := range files.Find(ctx, "/", catalog.Query{Extensions: []string{".zip", ".tgz"}}) {
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, info); len(all) == maxArchivesScanned {
+			break
+		}
+	}
+	exports := groupExportParts(all)
+	return exports[:min(len(exports), maxExportsShown)], nil
+}
+
+// groupExportParts makes one source of the parts of each export.
+func groupExportParts(archives []space.Info) (all []importSource) {
+	for _, a := range archives {
+		dir, _ := space.Split(a.Path)
+		s := importSource{Title: importer.SourceTitle(a.Name), ParentDir: dir[1:]}
+		at := slices.IndexFunc(all, func(t importSource) bool { return t.Title == s.Title && t.ParentDir == s.ParentDir })
+		if at < 0 {
+			all, at = append(all, s), len(all)
+		}
+		all[at].Paths, all[at].Size = append(all[at].Paths, a.Path), all[at].Size+a.Size
+		slices.Sort(all[at].Paths)
+	}
+	return all
+}
+
+// resolveSource returns the folder at a path, or the file with the other parts of its export.
+func resolveSource(ctx context.Context, files *space.FS, path string) (importSource, error) {
+	if path == "" {
+		return importSource{}, space.ErrNotFound
+	}
+	info, err := files.Stat(ctx, path)
+	if err != nil {
+		return importSource{}, err
+	}
+	dir, _ := space.Split(info.Path)
+	single := importSource{Title: info.Name, Paths: []string{info.Path}, IsFolder: info.IsDir, Size: info.Size, ParentDir: dir[1:]}
+	if info.Path == "/" {
+		single.Title = "/"
+	}
+	if info.IsDir || !sourcefs.IsArchive(info.Name) {
+		return single, nil
+	}
+	siblings, err := files.List(ctx, dir)
+	parts := groupExportParts(slices.DeleteFunc(siblings, func(i space.Info) bool {
+		return i.IsDir || !sourcefs.IsArchive(i.Name) || importer.SourceTitle(i.Name) != importer.SourceTitle(info.Name)
+	}))
+	if len(parts) == 0 {
+		return single, err
+	}
+	return parts[0], err
+}

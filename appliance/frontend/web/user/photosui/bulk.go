@@ -1,0 +1,228 @@
+package photosui
+
+import (
+	"encoding/hex"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/raftnode/fsm/catalog"
+)
+
+const (
+	maxSelectedPhotos = 500  // photos that something is done to at once
+	maxRemovedFiles   = 1500 // files of them: the form that brings them back names each
+)
+
+// handleBulkAction does one thing to the photos that were chosen.
+func (v *request) handleBulkAction() error {
+	f, err := v.ParseForm()
+	if err != nil {
+		return err
+	}
+	back, paths := page.SafeRedirectPath(f.Get("back")), v.R.PostForm["pick"]
+	if f.Get("what") == "undo" {
+		return v.undoRemoval(f, back)
+	}
+	if len(paths) > maxSelectedPhotos {
+		return space.ErrLimitExceeded
+	}
+	o, err := v.loadTimeline()
+	if err != nil {
+		return err
+	}
+	switch list, action := selectedPhotos(o, paths), f.Get("what"); {
+	case len(list) == 0:
+		v.RedirectFlash(back, page.Flash{IsError: true, Text: v.Translate("several.none")})
+		return nil
+	case action == "like" && v.album == nil:
+		return v.toggleFavourites(list, back)
+	case action == "zip":
+		return v.sendZip(list)
+	case action == "remove":
+		return v.removePhotos(o, list, back, back)
+	case action == "extra":
+		return v.removeDuplicates(o, paths, back)
+	}
+	return space.ErrNotFound
+}
+
+// selectedPhotos returns each photo of some paths once; what is gone meanwhile is left out.
+func selectedPhotos(o *photos.Timeline, paths []string) (list []photos.Photo) {
+	seen := map[int]bool{}
+	for _, path := range paths {
+		if i, ok := o.IndexOf(path); ok && !seen[i] {
+			seen[i], list = true, append(list, o.At(i))
+		}
+	}
+	return list
+}
+
+// toggleFavourites gives all a heart, or takes them away when all have one.
+func (v *request) toggleFavourites(list []photos.Photo, back string) error {
+	on := slices.ContainsFunc(list, func(ph photos.Photo) bool { return !ph.Favourite })
+	for _, ph := range list {
+		if ph.Favourite == on {
+			continue
+		}
+		if err := v.Library.SetFavourite(v.R.Context(), v.fs, ph.Path, on); err != nil {
+			return err
+		}
+	}
+	text := v.Translate("photos.unliked", "n", len(list))
+	if on {
+		text = v.Translate("photos.liked", "n", len(list))
+	}
+	v.RedirectFlash(back, page.Flash{Text: text})
+	return nil
+}
+
+// sendZip sends the originals, with their films and raw files. Those of one name are numbered.
+func (v *request) sendZip(list []photos.Photo) error {
+	var infos []space.Info
+	usedNames := map[string]bool{}
+	for _, ph := range list {
+		for _, path := range []string{ph.Path, ph.LiveVideoPath, ph.RawPath} {
+			if path == "" {
+				continue
+			}
+			info, err := v.fs.Stat(v.R.Context(), path)
+			if err != nil {
+				return err
+			}
+			for n, name := 2, info.Name; usedNames[strings.ToLower(info.Name)]; n++ {
+				info.Name = space.NumberedName(name, n)
+			}
+			usedNames[strings.ToLower(info.Name)], infos = true, append(infos, info)
+		}
+	}
+	if len(infos) == 1 {
+		v.Redirect(v.fileURL("/get", infos[0].Path) + "?save")
+		return nil
+	}
+	name := v.Translate("photos.title")
+	if v.album != nil {
+		name = v.album.FolderName
+	}
+	return v.Files.SendZip(v.Request, v.fs, name, infos)
+}
+
+// removalResult is what became of files that were to be removed.
+type removalResult struct {
+	removedNodes []string // of those that are
+	failures     []string // which are not, and why
+}
+
+// removeFiles removes files, side by side, and returns those that stay.
+func (r *removalResult) removeFiles(v *request, paths []string) (remaining map[string]bool) {
+	results, errs := space.WriteConcurrently(paths, func(path string) (a space.WriteResult, err error) {
+		if a.Info, err = v.fs.Stat(v.R.Context(), path); err == nil {
+			_, err = v.fs.Remove(v.R.Context(), path, space.WriteOptions{})
+		}
+		return a, err
+	})
+	remaining = map[string]bool{}
+	for i, path := range paths {
+		remaining[path] = !r.recordOutcome(v, path, results[i].Info, errs[i])
+	}
+	return remaining
+}
+
+// recordOutcome notes what became of a file, and reports whether it is gone.
+func (r *removalResult) recordOutcome(v *request, path string, info space.Info, err error) bool {
+	switch {
+	case err == nil:
+		r.removedNodes = append(r.removedNodes, info.NodeID.String())
+	case errors.Is(err, space.ErrReadOnly):
+		r.failures = append(r.failures, v.Translate("album.out.theirs", "name", v.displayPath(path)))
+		return false
+	case !errors.Is(err, space.ErrNotFound):
+		r.failures = append(r.failures, v.Translate("upload.failed", "name", v.displayPath(path), "why", space.ExplainErrorIn(v.Translator, err).String()))
+		return false
+	}
+	return true
+}
+
+// flashMessage tells of it; its button brings back n photos and leads to a page.
+func (r *removalResult) flashMessage(v *request, text string, n int, back string) page.Flash {
+	flash := page.Flash{Text: text, Details: r.failures, IsError: len(r.failures) > 0}
+	if n == 0 {
+		flash.Text = v.Translate("several.failed")
+	}
+	if len(r.removedNodes) > 0 {
+		flash.SetUndo(v.bulkActionURL(), v.Translate("undo"), "what", "undo", "node", strings.Join(r.removedNodes, " "), "count", strconv.Itoa(n), "back", back)
+	}
+	return flash
+}
+
+func (v *request) bulkActionURL() string {
+	if v.album != nil {
+		return "/photos/several?space=" + v.spaceName
+	}
+	return "/photos/several"
+}
+
+// removePhotos removes photos with all their files, or a copy would take the place of each. Then it
+// leads to next; who undoes it is led back.
+func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, back string) error {
+	files, fileCount := make([][]string, len(list)), 0
+	for i, ph := range list {
+		files[i] = o.ItemPaths(ph.Path)
+		if fileCount += len(files[i]); fileCount > maxRemovedFiles {
+			return space.ErrLimitExceeded
+		}
+	}
+	var r removalResult
+	removed, copies := 0, 0
+	remaining := r.removeFiles(v, slices.Concat(files...))
+	for i, paths := range files {
+		if !slices.ContainsFunc(paths, func(path string) bool { return remaining[path] }) {
+			removed, copies = removed+1, copies+list[i].Copies-1
+		}
+	}
+	n := r.flashMessage(v, v.Translate("photos.removed", "n", removed), removed, back)
+	if v.album != nil && removed > 0 {
+		n.Text = v.Translate("album.out.done", "n", removed)
+	}
+	if copies > 0 {
+		n.Details = append(n.Details, v.Translate("twins.removed", "n", copies))
+	}
+	v.RedirectFlash(next, n)
+	return nil
+}
+
+// undoRemoval brings back what was removed.
+func (v *request) undoRemoval(f *page.Form, back string) error {
+	ids := strings.Fields(f.Get("node"))
+	if len(ids) > maxRemovedFiles {
+		return space.ErrLimitExceeded
+	}
+	_, errs := space.WriteConcurrently(ids, func(id string) (space.WriteResult, error) {
+		var node catalog.NodeID
+		b, err := hex.DecodeString(id)
+		if err != nil || len(b) != len(node) {
+			return space.WriteResult{}, space.ErrNotFound
+		}
+		copy(node[:], b)
+		return v.fs.RestoreFromTrash(v.R.Context(), node, space.WriteOptions{})
+	})
+	restored := 0
+	for _, err := range errs {
+		switch {
+		case err == nil:
+			restored++
+		case !errors.Is(err, space.ErrNotFound): // else it is back already
+			return err
+		}
+	}
+	text := v.Translate("did.nothing")
+	if count, err := strconv.Atoi(f.Get("count")); err == nil && restored > 0 {
+		text = v.Translate("photos.undone", "n", min(max(count, 1), restored))
+	}
+	v.RedirectFlash(back, page.Flash{Text: text})
+	return nil
+}

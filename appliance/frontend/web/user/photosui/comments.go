@@ -1,0 +1,154 @@
+package photosui
+
+import (
+	"errors"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+)
+
+// discussionData is the hearts and comments of a photo in an album.
+type discussionData struct {
+	URL, LiveUpdateURL string
+	CaptionText        string // the caption
+	LikesText          string // who gave one
+	Comments           []commentEntry
+	LatestComment      *commentEntry
+	Unavailable        bool // they cannot be read just now
+	likedByUser        bool // the person gave a heart
+
+	// The form.
+	IsExpanded       bool
+	DraftText        string
+	FormIssuedAt     int64 // Unix milliseconds
+	MaxCommentLength int
+}
+
+type commentEntry struct {
+	album.Comment
+	AuthorName, TimeText string
+}
+
+// rejectedComment is a comment that was not taken: it is in the form again.
+type rejectedComment string
+
+// addSharingData adds to the page of a photo what has to do with other people.
+func (v *request) addSharingData(ph photos.Photo, b *photoViewerData) error {
+	info, err := v.fs.Stat(v.R.Context(), ph.Path)
+	if err != nil {
+		return err
+	}
+	b.CaptionText, b.ReadOnly = string(info.Props[album.CaptionProp]), !v.fs.CanModify(info.Author)
+	selectionQuery := "?photos&space=" + url.QueryEscape(v.spaceName) + "&pick=" + url.QueryEscape(ph.Path)
+	if v.album == nil {
+		if v.Albums != nil {
+			b.AddToAlbumURL = "/albums/show" + selectionQuery
+		}
+		return nil
+	}
+	b.Discussion, b.SaveCopyURL = v.loadDiscussion(info), "/albums/keep"+selectionQuery
+	b.IsFavourite, b.AddedBy = b.Discussion.likedByUser, v.addedByText(info)
+	draftText, _ := page.GetFlash[rejectedComment](v.Flashes, v.User.Account, v.R.URL.Query().Get("talk"))
+	b.Discussion.IsExpanded, b.Discussion.DraftText, b.Discussion.FormIssuedAt, b.Discussion.MaxCommentLength = v.R.URL.Query().Has("talk"), string(draftText), v.Now().UnixMilli(), album.MaxCommentLength
+	return nil
+}
+
+// addedByText names who put a file into the album: a guest, or one of its people.
+func (v *request) addedByText(info space.Info) string {
+	if guest := sharelink.CleanGuestName(string(info.Props[sharelink.GuestNameProp])); guest != "" {
+		return v.Translate("album.from.guest", "name", guest)
+	}
+	users, _ := v.Albums.Users() // without them it names nobody
+	if name := users.DisplayNames[info.Author]; name != "" {
+		return v.Translate("album.from", "name", name)
+	}
+	return ""
+}
+
+// loadDiscussion reads what was said. The photo is shown whether or not that can be.
+func (v *request) loadDiscussion(photo space.Info) *discussionData {
+	t := &discussionData{URL: v.fileURL("/photo", photo.Path), LiveUpdateURL: v.fileURL("/live/photo", photo.Path), CaptionText: string(photo.Props[album.CaptionProp])}
+	users, errUsers := v.Albums.Users()
+	thread, err := v.Reactions.ForFile(v.R.Context(), v.User.Account, v.spaceName, photo.Path)
+	var reactions album.ReactionList
+	if err == nil {
+		reactions, err = thread.ListReactions(v.R.Context())
+	}
+	t.Unavailable, t.likedByUser = err != nil || errUsers != nil, slices.Contains(reactions.Hearts, v.User.Account)
+	var names []string
+	for _, user := range reactions.Hearts {
+		names = append(names, users.DisplayNames[user])
+	}
+	if len(names) > 0 {
+		t.LikesText = v.Translate("talk.hearts", "n", len(names), "names", v.Translator.JoinList(names))
+	}
+	for _, c := range reactions.Comments {
+		t.LatestComment = &commentEntry{c, users.DisplayNames[c.Author], v.FormatTime(c.CreatedAt)}
+		t.Comments = append(t.Comments, *t.LatestComment)
+	}
+	return t
+}
+
+func (v *request) handleLiveDiscussion() error {
+	if v.album == nil {
+		return space.ErrNotFound
+	}
+	return v.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		changed := v.fs.Changed()
+		if _, err := v.Files.FindAlbum(v.Request, v.spaceName); err != nil { // a stream outlasts a right
+			return "", nil, err
+		}
+		info, err := v.fs.Stat(v.R.Context(), v.path)
+		if err != nil {
+			return "", nil, err
+		}
+		html, err := v.RenderFragment("photo", "talk", v.loadDiscussion(info))
+		return html, changed, err
+	})
+}
+
+// applyReaction takes a heart or a comment, or takes one back.
+func (v *request) applyReaction(ph photos.Photo, f *page.Form) error {
+	ctx, photoURL := v.R.Context(), v.fileURL("/photo", ph.Path)
+	thread, err := v.Reactions.ForFile(ctx, v.User.Account, v.spaceName, ph.Path)
+	if err != nil {
+		return err
+	}
+	switch f.Get("what") {
+	case "like":
+		err = thread.SetHeart(ctx, f.Get("on") == "yes")
+	case "unsay":
+		photoURL, err = photoURL+"?talk=", thread.DeleteComment(ctx, f.Get("said"))
+	default:
+		if photoURL, err = photoURL+"?talk=", thread.AddComment(ctx, f.Get("comment"), v.formIssuedAt(f)); err != nil {
+			photoURL += v.Flashes.Put(v.User.Account, rejectedComment(f.Get("comment")), time.Hour)
+		}
+	}
+	switch {
+	case err == nil:
+		v.Redirect(photoURL)
+	case errors.Is(err, album.ErrInvalidComment):
+		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("talk.long", "most", v.Translator.Number(album.MaxCommentLength))})
+	case errors.Is(err, album.ErrRateLimited):
+		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("talk.many", "most", album.MaxReactionsPerHour)})
+	default:
+		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: space.ExplainErrorIn(v.Translator, err).String()})
+	}
+	return nil
+}
+
+// formIssuedAt is when a form was given out, now if it does not say.
+func (v *request) formIssuedAt(f *page.Form) time.Time {
+	ms, err := strconv.ParseInt(f.Get("begun"), 10, 64)
+	if at := time.UnixMilli(ms); err == nil && space.IsValidFileTime(at) {
+		return at
+	}
+	return v.Now()
+}

@@ -1,0 +1,92 @@
+package photosui
+
+import (
+	"context"
+	"io"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/appliance/media/photometa"
+	"redhen/raftnode/storage/manifest"
+)
+
+// photosRoot is the folder into which photos are added.
+const photosRoot = "/Photos"
+
+// newUploadInbox takes what is added.
+func newUploadInbox(q *page.Request) *filesui.UploadTarget {
+	now := q.Now
+	return &filesui.UploadTarget{
+		ChooseFolder: func(ctx context.Context, fs *space.FS, name string, c manifest.Content, modified time.Time) string {
+			if !photometa.IsPhotoOrVideo(name) {
+				return photosRoot
+			}
+			if modified.IsZero() {
+				modified = now()
+			}
+			return photosRoot + captureTime(ctx, fs, name, c, modified.In(now().Location())).Format("/2006/01")
+		},
+		ThumbnailUploadURL: func(name, id string) string {
+			if !needsBrowserThumbnail(name) {
+				return ""
+			}
+			return "/photos/drawn/" + id
+		},
+		Respond: reportUploads,
+	}
+}
+
+// captureTime returns the clock on the wall where kept bytes were taken; modified, which is in the
+// zone of the house, when neither they nor their name tell.
+func captureTime(ctx context.Context, fs *space.FS, name string, c manifest.Content, modified time.Time) time.Time {
+	staged := fs.OpenStaged(ctx, c)
+	defer staged.Close()
+	var meta photometa.Metadata
+	if r, ok := staged.(io.ReaderAt); ok {
+		meta = photometa.ReadMetadata(name, r, c.Size)
+	}
+	switch {
+	case meta.TakenAt.IsZero():
+		return modified
+	case meta.IsUTC:
+		return meta.TakenAt.In(modified.Location())
+	}
+	return meta.TakenAt
+}
+
+// reportUploads leads to the photos and says what came; a zip that came alone leads to what is in it.
+func reportUploads(q *page.Request, a filesui.UploadResult) error {
+	var others, zips []space.Info
+	for _, info := range a.Files {
+		if strings.EqualFold(path.Ext(info.Name), ".zip") {
+			zips = append(zips, info)
+		} else if !photometa.IsPhotoOrVideo(info.Name) {
+			others = append(others, info)
+		}
+	}
+	n := a.Message
+	switch {
+	case n.Text == "":
+		n.Text = q.Translate("photos.added.nothing")
+	case len(zips) > 0 && len(zips) == len(a.Files) && !n.IsError:
+		q.Redirect(importPageURL(zips[0]))
+		return nil
+	case a.NewCount > 1 && len(others)+len(zips) == 0:
+		n.Text = q.Translate("photos.added", "n", a.NewCount)
+	}
+	if len(others) > 0 {
+		n.Details = append(n.Details, q.Translate("photos.added.other", "n", len(others), "name", others[0].Name, "folder", photosRoot[1:]))
+	}
+	if len(zips) > 0 {
+		n.Link, n.LinkText = importPageURL(zips[0]), q.Translate("photos.added.zip", "name", zips[0].Name)
+	}
+	q.RedirectFlash("/photos", n)
+	return nil
+}
+
+func importPageURL(zip space.Info) string { return "/photos/bring?from=" + url.QueryEscape(zip.Path) }

@@ -1,0 +1,194 @@
+package photosui
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/media/filetype"
+	"redhen/provision/text/collation"
+)
+
+// photoViewerData is one photo on the whole screen.
+type photoViewerData struct {
+	Tile
+	TakenAt                                      time.Time
+	DateText, FileName, FolderPath, MetadataText string
+	BackURL, OriginalURL, FolderURL              string
+	FullScreenURL                                string // its large picture
+	PlaceholderURL                               string // what is seen until that is here; may be empty
+	LiveVideoURL                                 string // the film of a live photo
+	IsPlayable                                   bool   // it is a film that browsers may know
+	IsUndisplayable                              bool   // there is no picture of it, and there will be none
+	Newer, Older                                 *adjacentPhoto
+	CaptionText                                  string          // its caption
+	AddedBy                                      string          // who put it into an album
+	ReadOnly                                     bool            // it is not the person's to change
+	AddToAlbumURL, SaveCopyURL                   string          // where it is shown to somebody, and kept from an album; one is empty
+	Discussion                                   *discussionData // nil outside of albums
+}
+
+// adjacentPhoto is the photo beside one.
+type adjacentPhoto struct{ URL, ImageURL string }
+
+// findPhoto returns the order that the photo of the address is seen in, and its place there.
+// One that has left what was searched for is seen among all.
+func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
+	all, err := v.loadTimeline()
+	if err != nil {
+		return nil, 0, err
+	}
+	o, _ = searchTimeline(all, v.searchQuery)
+	if i, ok := o.IndexOf(v.path); ok {
+		return o, i, nil
+	}
+	v.searchQuery = ""
+	if i, ok := all.IndexOf(v.path); ok {
+		return all, i, nil
+	}
+	return nil, 0, errNotAPhoto
+}
+
+// errNotAPhoto says that a path is not among the photos, whatever else it may be.
+var errNotAPhoto = fmt.Errorf("no photo: %w", space.ErrNotFound)
+
+func (v *request) handlePhoto() error {
+	o, i, err := v.findPhoto()
+	if err == errNotAPhoto {
+		if _, err := v.fs.Stat(v.R.Context(), v.path); err == nil {
+			v.Redirect(v.fileURL("/files", v.path))
+			return nil
+		}
+	}
+	if err != nil {
+		return err
+	}
+	b := v.newViewerData(o.At(i))
+	b.IsUndisplayable = v.isUndisplayable(o.At(i))
+	b.Newer, b.Older = v.adjacentPhotoAt(o, i-1), v.adjacentPhotoAt(o, i+1)
+	if err := v.addSharingData(o.At(i), &b); err != nil {
+		return err
+	}
+	return v.Render("photo", page.Page{Title: b.DateText, ActiveTab: "home", Body: b, Wide: true, ExtraStylesheet: "gallery.css"})
+}
+
+func (v *request) newViewerData(ph photos.Photo) photoViewerData {
+	dir, name := space.Split(ph.Path)
+	k, _ := filetype.FromName(name)
+	day := v.Translator.FormatLongDate(ph.Taken)
+	b := photoViewerData{
+		Tile: v.newTile(ph, day), TakenAt: ph.Taken, DateText: day, FileName: collation.DisplayName(name), FolderPath: v.displayPath(dir), MetadataText: v.metadataText(ph),
+		OriginalURL: v.fileURL("/get", ph.Path), FolderURL: v.fileURL("/files", dir) + "?at=" + url.QueryEscape(name), FullScreenURL: v.fullScreenURL(ph), IsPlayable: ph.IsVideo && k.CanDisplayInline(),
+	}
+	if v.album != nil && dir != "/" {
+		b.FolderPath = v.album.Title + " / " + b.FolderPath
+	}
+	b.BackURL = v.withQuery(v.gridURL(), "at", ph.Path) + "#" + b.ID
+	if ph.HasThumbnail && k.MediaType != "image/gif" && k.MediaType != "image/avif" { // those may be clear, and let it through
+		b.PlaceholderURL = b.ThumbnailURL
+	}
+	if ph.LiveVideoPath != "" {
+		b.LiveVideoURL = v.fileURL("/get", ph.LiveVideoPath)
+	}
+	return b
+}
+
+// fullScreenURL is the address of the large picture: the original, where that may move or only browsers decode it.
+func (v *request) fullScreenURL(ph photos.Photo) string {
+	if k, _ := filetype.FromName(ph.Path); k.MediaType == "image/gif" || k.MediaType == "image/avif" {
+		return v.fileURL("/get", ph.Path)
+	}
+	return v.fileURL("/screen", ph.Path) + "?v=" + ph.VersionTag
+}
+
+func (v *request) adjacentPhotoAt(o *photos.Timeline, i int) *adjacentPhoto {
+	if i < 0 || i >= o.Len() {
+		return nil
+	}
+	ph := o.At(i)
+	return &adjacentPhoto{URL: v.withQuery(v.fileURL("/photo", ph.Path)), ImageURL: v.fullScreenURL(ph)}
+}
+
+// displayPath is a path as people read it: "Photos / 2024 / 07".
+func (v *request) displayPath(path string) string {
+	if path == "/" {
+		if v.album != nil {
+			return v.album.Title
+		}
+		return v.Translate("files.title")
+	}
+	return strings.ReplaceAll(collation.DisplayName(path[1:]), "/", " / ")
+}
+
+// metadataText is what is known of a photo, in one line.
+func (v *request) metadataText(ph photos.Photo) string {
+	var list []string
+	if seconds := int(ph.Duration.Round(time.Second).Seconds()); ph.IsVideo && seconds > 0 {
+		list = append(list, fmt.Sprintf("%d:%02d", seconds/60, seconds%60))
+	}
+	if ph.Width > 0 {
+		list = append(list, fmt.Sprintf("%d × %d", ph.Width, ph.Height))
+	}
+	return strings.Join(append(list, v.Translator.FormatBytes(ph.Size)), " · ")
+}
+
+// handlePhotoAction does what a form beside one photo asks for.
+func (v *request) handlePhotoAction() error {
+	f, err := v.ParseForm()
+	if err != nil {
+		return err
+	}
+	o, i, err := v.findPhoto()
+	if err != nil {
+		return err
+	}
+	ph := o.At(i)
+	photoURL := v.withQuery(v.fileURL("/photo", ph.Path))
+	switch action := f.Get("what"); {
+	case v.album != nil && (action == "like" || action == "say" || action == "unsay"):
+		return v.applyReaction(ph, f)
+	case action == "like":
+		if err := v.Library.SetFavourite(v.R.Context(), v.fs, ph.Path, f.Get("on") == "yes"); err != nil {
+			return err
+		}
+		v.Redirect(photoURL)
+		return nil
+	case action == "date":
+		return v.setCaptureDate(ph, f, photoURL)
+	case action == "remove":
+		return v.removePhotos(o, []photos.Photo{ph}, v.urlAfterRemoval(o, i), photoURL)
+	}
+	return space.ErrNotFound
+}
+
+// urlAfterRemoval is the page that is seen when a photo is gone.
+func (v *request) urlAfterRemoval(o *photos.Timeline, i int) string {
+	for _, adjacent := range []int{i + 1, i - 1} {
+		if n := v.adjacentPhotoAt(o, adjacent); n != nil {
+			return n.URL
+		}
+	}
+	return v.withQuery(v.gridURL())
+}
+
+func (v *request) setCaptureDate(ph photos.Photo, f *page.Form, photoURL string) error {
+	clock := f.Get("time")
+	if clock == "" {
+		clock = "12:00"
+	}
+	when, err := time.Parse("2006-01-02 15:04", f.Get("day")+" "+clock)
+	if err != nil || !isPlausibleYear(when.Year()) {
+		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("photo.date.wrong")})
+		return nil
+	}
+	when = when.Add(time.Duration(ph.Taken.Second()) * time.Second) // photos of one minute keep their order
+	if err := v.Library.SetDateTaken(v.R.Context(), v.fs, ph.Path, when); err != nil {
+		return err
+	}
+	v.RedirectFlash(photoURL, page.Flash{Text: v.Translate("photo.date.done", "day", v.Translator.FormatLongDate(when))})
+	return nil
+}

@@ -1,0 +1,193 @@
+package sitesui
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"io/fs"
+
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/feature/site/templates"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// createPageData asks what a site begins with.
+type createPageData struct {
+	ActionURL         string
+	Site              *siteHeader // that is there, and has nothing in it; else nil
+	UnavailableReason string
+	NeedsBoxUpdate    bool // none can be made before a box is updated
+	Starters          []templates.Starter
+	UploadForm        uploadFormData
+
+	FolderPath, FolderName string             // of the person's own, which the site is to be a copy of
+	ExistingCopies         []filesui.SiteLink // of that folder already
+	FolderHasNoPages       bool               // it has no page
+}
+
+func (q *request) handleCreatePage() error {
+	f := q.NewFormWithValues(map[string]string{"folder": q.R.URL.Query().Get("folder")})
+	return q.renderCreateForm(f)
+}
+
+func (q *request) renderCreateForm(f *page.Form) error {
+	readyErr := q.Sites.CheckCanCommit()
+	b := createPageData{ActionURL: "/sites/new", NeedsBoxUpdate: errors.Is(readyErr, space.ErrBoxOutdated), Starters: templates.Starters(), UnavailableReason: q.unavailableReason(readyErr),
+		UploadForm: uploadFormData{ActionURL: "/sites/drop", IdempotencyKey: cmp.Or(f.Get("key"), rand.Text()), AsksForTitle: true}}
+	title := q.Translate("sites.new")
+	if f.Get("folder") != "" {
+		userFS, dir, err := q.findUserFolder(f.Values["folder"])
+		if err != nil {
+			return err
+		}
+		title, b.FolderPath, b.FolderName, b.ExistingCopies = q.Translate("sites.folder"), dir.Path, collation.DisplayName(dir.Name), q.sitesCopiedFrom(userFS, dir)
+		b.FolderHasNoPages = hasNoPages(q.R.Context(), userFS, dir)
+		if _, typed := f.Values["title"]; !typed {
+			f.Values["title"] = sharedspace.TruncateTitle(dir.Name)
+		}
+	}
+	return q.Render("site-new", page.Page{Title: title, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheet})
+}
+
+// hasNoPages reports whether a folder is known to have no page.
+func hasNoPages(ctx context.Context, userFS *space.FS, dir space.Info) bool {
+	for range userFS.Find(ctx, dir.Path, catalog.Query{Extensions: []string{".md", ".markdown", ".html", ".htm"}}) {
+		return false
+	}
+	return true
+}
+
+// handleStarterImage sends the picture that a starter has on its first page.
+func (q *request) handleStarterImage() error {
+	all, err := templates.RenderFiles(q.R.PathValue("starter"), "", q.Translator)
+	var svg []byte
+	if err == nil {
+		svg, err = fs.ReadFile(all, "picture.svg")
+	}
+	if err != nil {
+		return space.ErrNotFound
+	}
+	q.W.Header().Set("Content-Type", "image/svg+xml")
+	q.W.Header().Set("Cache-Control", "private, max-age=86400")
+	q.W.Write(svg) // else the browser left
+	return nil
+}
+
+func (q *request) openUserSpace() (*space.FS, error) {
+	return q.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
+}
+
+// findUserFolder finds one among the person's own files. All of them together are none.
+func (q *request) findUserFolder(path string) (userFS *space.FS, dir space.Info, err error) {
+	if userFS, err = q.openUserSpace(); err == nil {
+		dir, err = userFS.Stat(q.R.Context(), path)
+	}
+	if err == nil && (!dir.IsDir || dir.Path == "/") {
+		err = space.ErrNotFound
+	}
+	return userFS, dir, err
+}
+
+// sitesCopiedFrom returns the person's sites that are copies of a folder, as far as that is known soon.
+func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []filesui.SiteLink) {
+	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
+	defer cancel()
+	all, _ := q.Sites.List() // then making one says what is wrong
+	for _, s := range all {
+		siteReq, err := q.openSiteAsEditor(s.Name)
+		if err != nil {
+			continue
+		}
+		state, _ := siteReq.draft.State(ctx) // its own page says what is wrong
+		if o := state.Origin; o != nil && o.Space == userFS.Identity().Shard && o.Node == dir.NodeID.String() {
+			list = append(list, filesui.NewSiteLink(s))
+		}
+	}
+	return list
+}
+
+// handleCreate makes a site of a starter or a folder, and publishes it.
+func (q *request) handleCreate() error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	title, err := sharedspace.CleanTitle(f.Get("title"))
+	if err != nil {
+		f.AddError("title", "album.title.wrong", "most", sharedspace.MaxTitleLength)
+		return q.renderCreateForm(f)
+	}
+	src, err := q.initialContent(f, title)
+	if err != nil {
+		return err
+	}
+	siteReq, err := q.createEmptySite(title, f.Get("key"), f.Get("starter")+f.Get("folder"))
+	if err != nil {
+		if f.Error = q.Translate("sites.waits"); q.unavailableReason(err) == "" {
+			f.Error = q.ErrorMessage(err)
+		}
+		return q.renderCreateForm(f)
+	}
+	return siteReq.publishInitialContent(src)
+}
+
+// createEmptySite makes an empty site. The key is that of the form, which makes another site when it is sent with another wish.
+func (q *request) createEmptySite(title, key, sourceName string) (*siteRequest, error) {
+	if key != "" {
+		key += "\n" + title + "\n" + sourceName
+	}
+	s, err := q.Sites.Create(q.R.Context(), q.User.Account, site.CreateOptions{Title: title, IdempotencyKey: key})
+	if err != nil {
+		return nil, err
+	}
+	return q.openSiteAsEditor(s.Name)
+}
+
+// initialContent returns what a form wants a site to begin with.
+func (q *request) initialContent(f *page.Form, title string) (draft.Source, error) {
+	if f.Get("folder") != "" {
+		userFS, dir, err := q.findUserFolder(f.Values["folder"])
+		return draft.FromFolder(userFS, dir.Path), err
+	}
+	all, err := templates.RenderFiles(f.Get("starter"), title, q.Translator)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = space.ErrNotFound
+	}
+	return draft.FromFS(all), err
+}
+
+// publishInitialContent publishes the first files of a site. One that has some stays as it is: the form has come twice.
+func (q *siteRequest) publishInitialContent(src draft.Source) error {
+	state, err := q.draft.State(q.R.Context())
+	r := draft.Result{HasIndexPage: true}
+	if err == nil && state.FileCount == 0 {
+		r, err = q.draft.PublishSource(q.R.Context(), src)
+	}
+	return q.redirectWithResult(err, q.overviewURL(), q.overviewURL(), q.publishResultFlash("sites.made", r))
+}
+
+// renderEmptySite is the first page of a site whose files have not come.
+func (q *siteRequest) renderEmptySite() error {
+	a := q.newSiteHeader()
+	return q.Render("site-new", page.Page{Title: a.Title, ActiveTab: "files", Form: q.NewForm(), ExtraStylesheet: stylesheet, Body: createPageData{
+		ActionURL: a.URL + "/begin", Site: &a, UnavailableReason: a.UnavailableReason, Starters: templates.Starters(), UploadForm: uploadFormData{ActionURL: a.URL + "/drop"}}})
+}
+
+func (q *siteRequest) handleInitializeSite() error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	src, err := q.initialContent(f, q.site.Title)
+	if err != nil {
+		return err
+	}
+	return q.publishInitialContent(src)
+}

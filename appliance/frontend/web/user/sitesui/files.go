@@ -1,0 +1,196 @@
+package sitesui
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/media/filetype"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// maxListedFiles bounds the pages of a list, and its other files.
+const maxListedFiles = 200
+
+// fileListData is what is in a site: in the draft, if there is one.
+type fileListData struct {
+	siteHeader
+	Pages, Files          []fileEntry
+	OmittedCount          int
+	HasUnpublishedChanges bool
+	PreviewURL            string
+}
+
+// fileEntry is a file. File is its path in the site, without a slash in front.
+type fileEntry struct{ Path, Name, Detail, URL, Kind, Small, RemoveURL string }
+
+// workingRoot is the folder that makers work on: the draft, or what is published while there is none.
+func (q *siteRequest) workingRoot(ctx context.Context) (string, error) {
+	_, err := q.fs.Stat(ctx, site.DraftDir)
+	if errors.Is(err, space.ErrNotFound) {
+		return site.PublicDir, nil
+	}
+	return site.DraftDir, err
+}
+
+func (q *siteRequest) handleFileList() error {
+	ctx := q.R.Context()
+	state, err := q.draft.State(ctx)
+	if err != nil {
+		return err
+	}
+	root := site.PublicDir
+	if state.HasDraft {
+		root = site.DraftDir
+	}
+	var all []space.Info
+	for info, err := range q.fs.Find(ctx, root, catalog.Query{}) {
+		if errors.Is(err, space.ErrNotFound) {
+			break
+		} else if err != nil {
+			return err
+		}
+		all = append(all, info)
+	}
+	collation.Sort(all, func(info space.Info) string { return info.Path })
+	b := fileListData{siteHeader: q.newSiteHeader(), HasUnpublishedChanges: state.DraftDiffers, PreviewURL: access.DraftPath(q.site.Name)}
+	for _, info := range all {
+		switch e := q.newFileEntry(root, info); {
+		case isFrontPage(e.Path):
+			b.Pages = slices.Insert(b.Pages, 0, e)
+		case isPage(e.Path) && len(b.Pages) < maxListedFiles:
+			b.Pages = append(b.Pages, e)
+		case !isPage(e.Path) && len(b.Files) < maxListedFiles:
+			b.Files = append(b.Files, e)
+		default:
+			b.OmittedCount++
+		}
+	}
+	return q.renderSitePage("site-pages", q.Translate("sites.pages"), nil, b)
+}
+
+func (q *siteRequest) newFileEntry(root string, info space.Info) fileEntry {
+	file, escapedPath := strings.TrimPrefix(info.Path, root+"/"), escapePath("/"+q.site.Name+info.Path)
+	k, _ := filetype.FromName(info.Name)
+	e := fileEntry{Path: file, Name: q.displayName(file), Detail: q.Translator.FormatBytes(info.Size), URL: "/files" + escapedPath, Kind: string(k.Category)}
+	if !isFrontPage(file) {
+		e.RemoveURL = q.overviewURL() + "/pages"
+	}
+	if isEditableText(file) && info.Size <= maxTextBytes {
+		e.URL, e.Kind = q.editURL(file), string(filetype.Text)
+	}
+	if isPage(file) {
+		e.Detail = q.FormatTime(info.ModTime)
+	}
+	if thumbnail.MayHaveThumbnail(info.Name, info.Size) {
+		e.Small = "/small" + escapedPath + "?version=" + url.QueryEscape(info.Version.String())
+	}
+	return e
+}
+
+// displayName is what a file is called on these pages.
+func (q *request) displayName(file string) string {
+	switch {
+	case isFrontPage(file):
+		return q.Translate("sites.page.first")
+	case isMarkdown(file):
+		return collation.DisplayName(trimExtension(file))
+	}
+	return collation.DisplayName(file)
+}
+
+// frontPageEditURL is where "Edit" leads: to the first page. Of an app that is nothing to begin with.
+func (q *siteRequest) frontPageEditURL(ctx context.Context) string {
+	root, _ := q.workingRoot(ctx)
+	list, _ := q.fs.List(ctx, root) // the list of pages says what is wrong
+	frontPages := slices.DeleteFunc(list, func(info space.Info) bool { return !isFrontPage(info.Name) })
+	if len(frontPages) == 1 && isMarkdown(frontPages[0].Name) {
+		return q.editURL(frontPages[0].Name)
+	}
+	return q.overviewURL() + "/pages"
+}
+
+func (q *siteRequest) editURL(file string) string {
+	return q.overviewURL() + "/edit?file=" + url.QueryEscape(file)
+}
+
+// handleRemoveFile takes a file out of the draft. Its note has a button that brings it back.
+func (q *siteRequest) handleRemoveFile() error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	file, err := cleanSitePath(f.Values["file"])
+	if err != nil {
+		return err
+	}
+	ctx, pageURL := q.R.Context(), q.overviewURL()+"/pages"
+	n := page.Flash{Text: q.Translate("sites.page.removed", "name", q.displayName(file))}
+	var info space.Info
+	if err = q.draft.BeginDraft(ctx); err == nil {
+		info, err = q.fs.Stat(ctx, site.DraftDir+"/"+file)
+	}
+	switch {
+	case errors.Is(err, space.ErrNotFound):
+		err = nil // the form has come twice
+	case err == nil:
+		_, err = q.fs.Remove(ctx, info.Path, space.WriteOptions{})
+		root, _ := q.fs.Stat(ctx, site.DraftDir) // else the button says that it is too late
+		n.SetUndo(q.overviewURL()+"/back", q.Translate("undo"), "node", info.NodeID.String(), "draft", root.NodeID.String())
+	}
+	return q.redirectWithResult(err, pageURL, pageURL, n)
+}
+
+// handleRestoreFile brings a file back into the draft that it was removed from, unless that is published or discarded by now.
+func (q *siteRequest) handleRestoreFile() error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	ctx, pageURL := q.R.Context(), q.overviewURL()+"/pages"
+	node, err := hex.DecodeString(f.Get("node"))
+	if err != nil || len(node) != len(catalog.NodeID{}) {
+		return space.ErrNotFound
+	}
+	if root, err := q.fs.Stat(ctx, site.DraftDir); err != nil || root.NodeID.String() != f.Get("draft") {
+		q.RedirectFlash(pageURL, page.Flash{IsError: true, Text: q.Translate("sites.undo.late")})
+		return nil
+	}
+	if _, err = q.fs.Locate(ctx, node); err != nil {
+		_, err = q.fs.RestoreFromTrash(ctx, catalog.NodeID(node), space.WriteOptions{})
+	}
+	return q.redirectWithResult(err, pageURL, pageURL, page.Flash{Text: q.Translate("sites.page.back")})
+}
+
+// cleanSitePath returns the path of a file in a site, without a slash in front.
+func cleanSitePath(file string) (string, error) {
+	cleaned, err := space.Clean("/" + file)
+	if err == nil && cleaned == "/" {
+		err = space.ErrNotFound
+	}
+	return strings.TrimPrefix(cleaned, "/"), err
+}
+
+func trimExtension(file string) string { return strings.TrimSuffix(file, path.Ext(file)) }
+
+func isFrontPage(file string) bool {
+	return isPage(file) && strings.EqualFold(trimExtension(file), "index")
+}
+
+// isEditableText reports whether a file may be edited, as far as its name tells.
+func isEditableText(file string) bool {
+	k, _ := filetype.FromName(path.Base(file))
+	return isPage(file) || k.Category == filetype.Text || slices.Contains([]string{".css", ".js", ".mjs", ".json", ".toml", ".svg"}, strings.ToLower(path.Ext(file)))
+}
+
+func escapePath(path string) string { return (&url.URL{Path: path}).EscapedPath() }

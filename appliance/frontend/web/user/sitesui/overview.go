@@ -1,0 +1,199 @@
+package sitesui
+
+import (
+	"context"
+	"html/template"
+	"time"
+
+	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// siteReadTimeout is how long a page waits for the files of a site, when it has more to show than those.
+const siteReadTimeout = 6 * time.Second
+
+// overviewData is the first page of a site.
+type overviewData struct {
+	siteHeader
+	AudienceText, DisabledNotice, ReadErrorText string // by whom; at which boxes it is off; why its files cannot be read
+	PrimaryURL, ReachHint                       string // the best one, and where it opens
+	QRCode                                      template.HTML
+	AllAddresses                                []siteAddress
+	ReplicationText                             string
+	OpenURL, EditURL                            string
+
+	IsPublic       bool
+	NoDomainNotice *noDomainNotice
+
+	IsApp                 bool
+	HasUnpublishedChanges bool
+	PreviewURL            string
+	PublishedText         string
+	UndoToken             string // the mark of what can be undone; empty: nothing
+	LastActionWasUndo     bool
+	ConflictCopies        []conflictCopy
+	SourceFolder          string // of whoever looks, of which it is a copy
+	UploadForm            uploadFormData
+	SavedStorageKey       string
+}
+
+// conflictCopy is a version that came in the same moment as another.
+type conflictCopy struct{ Name, CreatedText string }
+
+// handleSite shows makers the page of their site, and leads others to the site itself.
+func (q *request) handleSite() error {
+	s, err := q.Sites.ByName(q.R.PathValue("site"))
+	if err == nil && !s.HasEditor(q.User.Account) && s.IsVisibleTo(q.User.Account) {
+		q.Redirect(access.SitePath(s.Name))
+		return nil
+	}
+	return q.siteHandler((*siteRequest).renderOverview)(q.Request)
+}
+
+func (q *siteRequest) renderOverview() error {
+	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
+	defer cancel()
+	state, err := q.draft.State(ctx)
+	if err == nil && state.FileCount == 0 && !state.HasDraft && !state.CanUndo && len(state.ConflictCopies) == 0 {
+		return q.renderEmptySite()
+	}
+	b := overviewData{
+		siteHeader: q.newSiteHeader(), AudienceText: q.Translate(audienceInfos()[q.site.Audience].statusKey), DisabledNotice: q.disabledNotice(), ReplicationText: q.Files.DescribeSpaceCopies(q.Request, q.site.Name),
+		OpenURL: access.SitePath(q.site.Name), IsPublic: q.site.Audience == circlestate.AudiencePublic, NoDomainNotice: q.missingDomainNotice(), UploadForm: uploadFormData{ActionURL: q.overviewURL() + "/drop"}, SavedStorageKey: q.savedStorageKey(),
+	}
+	if err != nil {
+		b.ReadErrorText = q.ErrorMessage(err)
+	} else {
+		q.addDraftState(ctx, state, &b)
+	}
+	all := q.shareableAddresses()
+	b.PrimaryURL, b.ReachHint = all[0].URL, all[0].reachHint
+	if len(all) > 1 {
+		b.AllAddresses = all
+	}
+	b.QRCode = qrCodeSVG(b.PrimaryURL)
+	return q.renderSitePage("site", "", nil, b)
+}
+
+// addDraftState adds what follows from the files.
+func (q *siteRequest) addDraftState(ctx context.Context, state draft.State, b *overviewData) {
+	b.HasUnpublishedChanges, b.LastActionWasUndo, b.PreviewURL, b.EditURL = state.DraftDiffers, state.LastChangeWasUndo, access.DraftPath(q.site.Name), q.frontPageEditURL(ctx)
+	b.IsApp = q.isApp(ctx)
+	if b.IsApp {
+		b.OpenURL, b.EditURL = access.IdentifyPath(q.site.Name), "" // what it shows is entered in it
+	}
+	if state.CanUndo && !state.PreviousWasEmpty && !(state.LastChangeWasUndo && state.DraftDiffers) { // then it is "Publish" that goes forth again
+		b.UndoToken = state.VersionToken
+	}
+	if !state.PublishedAt.IsZero() {
+		messageKey := "sites.published.by"
+		if state.LastChangeWasUndo {
+			messageKey = "sites.undone.by"
+		}
+		b.PublishedText = q.Translate(messageKey, "name", q.userNames()[state.PublishedBy], "when", q.FormatTime(state.PublishedAt))
+	}
+	for _, info := range state.ConflictCopies {
+		b.ConflictCopies = append(b.ConflictCopies, conflictCopy{info.Name, q.FormatTime(info.Created)})
+	}
+	if _, dir, err := q.sourceFolder(ctx, state); err == nil {
+		b.SourceFolder = dir.Name
+	}
+}
+
+// sourceFolder returns the folder that the site is a copy of, if that is among the files of whoever asks.
+func (q *siteRequest) sourceFolder(ctx context.Context, state draft.State) (userFS *space.FS, dir space.Info, err error) {
+	if userFS, err = q.openUserSpace(); err != nil {
+		return nil, dir, err
+	}
+	if state.Origin == nil || state.Origin.Space != userFS.Identity().Shard {
+		return nil, dir, space.ErrNotFound
+	}
+	if dir, err = state.Origin.Locate(ctx, userFS); err == nil && dir.Path == "/" {
+		err = space.ErrNotFound
+	}
+	return userFS, dir, err
+}
+
+// handleOverviewAction does what a button on the first page asks for.
+func (q *siteRequest) handleOverviewAction() error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	ctx, overviewURL := q.R.Context(), q.overviewURL()
+	switch f.Get("what") {
+	case "publish":
+		return q.redirectAfterPublish(q.draft.Publish(ctx))
+	case "again":
+		return q.redirectAfterPublish(q.republishFromFolder())
+	case "undo":
+		r, err := q.draft.UndoToDraft(ctx, f.Get("seen"))
+		if r.BecameDraft {
+			return q.redirectWithResult(err, overviewURL, overviewURL, q.publishResultFlash("sites.undone.draft", r))
+		}
+		return q.redirectWithResult(err, overviewURL, overviewURL, q.withUndoButton(q.publishResultFlash("sites.undone", r), "sites.redo"))
+	case "discard":
+		return q.redirectWithResult(q.draft.DiscardDraft(ctx), overviewURL, overviewURL, page.Flash{Text: q.Translate("sites.discarded"), Details: []string{q.Translate("sites.discarded.where")}})
+	case "resume":
+		return q.redirectWithResult(q.draft.RestoreAsDraft(ctx, f.Get("which")), overviewURL, overviewURL, page.Flash{Text: q.Translate("sites.aside.done")})
+	}
+	return space.ErrNotFound
+}
+
+func (q *siteRequest) republishFromFolder() (draft.Result, error) {
+	ctx := q.R.Context()
+	state, err := q.draft.State(ctx)
+	if err != nil {
+		return draft.Result{}, err
+	}
+	userFS, dir, err := q.sourceFolder(ctx, state)
+	if err != nil {
+		return draft.Result{}, err
+	}
+	return q.draft.PublishSource(ctx, draft.FromFolder(userFS, dir.Path))
+}
+
+// redirectAfterPublish leads to the first page, which says how publishing went.
+func (q *siteRequest) redirectAfterPublish(r draft.Result, err error) error {
+	n := q.publishResultFlash("sites.published", r)
+	if err == nil && !r.Unchanged {
+		n = q.withUndoButton(n, "undo")
+	}
+	return q.redirectWithResult(err, q.overviewURL(), q.overviewURL(), n)
+}
+
+// withUndoButton gives a note a button for the version before, if there is one.
+func (q *siteRequest) withUndoButton(n page.Flash, label string) page.Flash {
+	ctx, cancel := context.WithTimeout(q.R.Context(), siteReadTimeout)
+	defer cancel()
+	if state, err := q.draft.State(ctx); err == nil && state.CanUndo && !state.PreviousWasEmpty {
+		n.SetUndo(q.overviewURL(), q.Translate(label), "what", "undo", "seen", state.VersionToken)
+	}
+	return n
+}
+
+// maxNamesInFlash is how many files a note names.
+const maxNamesInFlash = 5
+
+// publishResultFlash says that something was published, and what else there is to know of it.
+func (q *siteRequest) publishResultFlash(key string, r draft.Result) page.Flash {
+	n := page.Flash{Text: q.Translate(key)}
+	for _, group := range []struct {
+		key   string
+		names []string
+	}{{"sites.left-out", r.SkippedHidden}, {"sites.unveiled", r.SkippedUnredactable}, {"sites.carried", r.Merged}, {"sites.replaced", r.Overwritten}} {
+		if first := group.names[:min(len(group.names), maxNamesInFlash)]; len(first) > 0 {
+			n.Details = append(n.Details, q.Translate(group.key, "names", q.Translator.FormatFileNames(first, len(group.names)-len(first))))
+		}
+	}
+	if r.RestoredRecords > 0 {
+		n.Details = append(n.Details, q.Translate("sites.records"))
+	}
+	if !r.HasIndexPage {
+		n.Details = append(n.Details, q.Translate("sites.frontless"))
+	}
+	return n
+}

@@ -1,0 +1,57 @@
+package alert
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"time"
+
+	"redhen/appliance/health/mail"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+)
+
+// composeMessage puts news into the sentences of the pages.
+func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification) mail.Message {
+	w, id := t.translator, sha256.New()
+	subject := w.Translate("alarm.over")
+	fmt.Fprint(id, p.ID)
+	var parts []string
+	for i, al := range n.newAlerts {
+		if i == 0 {
+			subject = al.Description
+		}
+		fmt.Fprint(id, al.Key, a.cfg.Now().Unix()/int64(a.delays.severeDelay.Seconds()+1)) // a new leader that says it again, says the same
+		parts = append(parts, al.Description,
+			w.Translate("home.fault.lost")+"\n"+al.DataLoss, w.Translate("home.fault.heals")+"\n"+al.SelfHealing,
+			w.Translate("home.fault.do")+"\n"+al.Action, w.Translate("home.fault.help")+"\n"+al.Help)
+	}
+	if len(n.resolved) > 0 {
+		lines := []string{w.Translate("alarm.over")}
+		for _, m := range n.resolved {
+			fmt.Fprint(id, m.Key, m.SentAt)
+			lines = append(lines, a.describeSentAlert(w, m))
+		}
+		parts = append(parts, strings.Join(lines, "\n"))
+	}
+	summary := t.report.SummaryFor(w, p.Login, p.IsKeeper)
+	parts = append(parts, w.Translate("alarm.now", "text", strings.TrimSpace(summary.Text+" "+summary.Note)))
+	return a.addSenderAndFooter(w, t.report.Circle, t.report.House, mail.Message{
+		To: p.contact.Mail, Subject: subject, Text: strings.Join(parts, "\n\n"), ID: fmt.Sprintf("%x", id.Sum(nil)[:16]),
+	})
+}
+
+func (a *Notifier) describeSentAlert(w *i18n.Translator, m sentAlert) string {
+	return w.Translate("alarm.was", "date", w.FormatDate(time.UnixMilli(m.SentAt).In(a.cfg.Now().Location())), "what", m.Description)
+}
+
+// addSenderAndFooter adds who writes, and where the pages are. That address is the same for everybody, and logs nobody in.
+func (a *Notifier) addSenderAndFooter(w *i18n.Translator, circle, house string, msg mail.Message) mail.Message {
+	location := w.Translate("alarm.where.home")
+	if publicURL := a.cfg.PublicURL(); publicURL != "" {
+		location = w.Translate("alarm.where") + "\n" + publicURL + status.FaultsPath
+	}
+	msg.SenderName, msg.Subject = circle, circle+": "+msg.Subject
+	msg.Text += "\n\n" + location + "\n\n-- \n" + w.Translate("alarm.foot", "circle", circle, "house", house) + "\n"
+	return msg
+}

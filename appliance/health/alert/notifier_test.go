@@ -1,0 +1,223 @@
+package alert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/health/mail"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+)
+
+// testEnv is the boxes a and b, whose keepers have their names, with one vault and one mail server, and c without a box.
+type testEnv struct {
+	t         *testing.T
+	startedAt time.Time
+	notifiers map[ident.BoxID]*Notifier
+
+	mu                sync.Mutex // guards what follows
+	vaultValues       map[string][]byte
+	vaultReadOnly     bool // the vault takes nothing
+	leader            ident.BoxID
+	outdatedBoxes     []ident.BoxID
+	exclusionRevision uint64 // the last change of the roster
+	alertsByBox       map[ident.BoxID][]status.Alert
+	sentMail          []string
+}
+
+func runInTestEnv(t *testing.T, scenario func(*testEnv)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &testEnv{t: t, startedAt: time.Now(), vaultValues: map[string][]byte{}, leader: "a", alertsByBox: map[ident.BoxID][]status.Alert{}, notifiers: map[ident.BoxID]*Notifier{}}
+		for _, box := range []ident.BoxID{"a", "b"} {
+			w.notifiers[box] = New(w.notifierConfig(box))
+			go w.notifiers[box].Run(t.Context())
+		}
+		err := w.notifiers["a"].SetMailServer(t.Context(), "a", mail.Server{Host: "smtp.example.org", From: "box@example.org", Password: "corn"})
+		for _, user := range []string{"a", "b", "c"} {
+			err = errors.Join(err, w.notifiers["a"].SetEmailAddress(t.Context(), ident.AccountID(user), user+"@example.org"))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.assertSent("0s to box: Hens: This is how you will be told")
+		scenario(w)
+	})
+}
+
+func (w *testEnv) notifierConfig(box ident.BoxID) Config {
+	return Config{
+		Box: box, Vault: w, StateFile: filepath.Join(w.t.TempDir(), "told"), PublicURL: func() string { return "" },
+		UserLanguage: func(context.Context, ident.AccountID) *i18n.Translator { return nil },
+		Leader:       func(context.Context) (id ident.BoxID) { w.withLock(func() { id = w.leader }); return id },
+		Observe: func(context.Context, time.Duration) (s StatusSnapshot, _ error) {
+			w.withLock(func() { s = fakeSnapshot(w.alertsByBox[box]) })
+			return s, nil
+		},
+		LoadCircle: func() (c CircleInfo, _ error) {
+			c = CircleInfo{Name: "Hens", Users: []User{{"a", "a", true, box == "a", false}, {"b", "b", true, box == "b", false}, {ID: "c", Login: "c"}}}
+			w.withLock(func() {
+				c.OutdatedBoxes, c.RosterRevision, c.LastExclusionRevision = w.outdatedBoxes, w.exclusionRevision, w.exclusionRevision
+			})
+			return c, nil
+		},
+		Send: func(_ context.Context, _ mail.Server, l mail.Message) error {
+			to, _, _ := strings.Cut(l.To, "@")
+			w.withLock(func() {
+				w.sentMail = append(w.sentMail, fmt.Sprint(time.Since(w.startedAt), " to ", to, ": ", l.Subject))
+			})
+			return nil
+		},
+	}
+}
+
+func (w *testEnv) withLock(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change()
+}
+
+// runForHours has things be so for some hours, from between two looks on.
+func (w *testEnv) runForHours(hours time.Duration, leader ident.BoxID, alertsAtA, alertsAtB []status.Alert) {
+	time.Sleep(time.Second)
+	w.withLock(func() { w.leader, w.alertsByBox["a"], w.alertsByBox["b"] = leader, alertsAtA, alertsAtB })
+	time.Sleep(hours*time.Hour - time.Second)
+}
+
+// assertSent wants these letters since it was asked last.
+func (w *testEnv) assertSent(want ...string) {
+	w.t.Helper()
+	synctest.Wait()
+	var got []string
+	w.withLock(func() { got, w.sentMail = w.sentMail, nil })
+	slices.Sort(got)
+	if diff := cmp.Diff(want, got); diff != "" {
+		w.t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func (w *testEnv) Get(name string) (value []byte, err error) {
+	if w.withLock(func() { value = w.vaultValues[name] }); value == nil {
+		return nil, fs.ErrNotExist
+	}
+	return value, nil
+}
+
+func (w *testEnv) Put(_ context.Context, name string, value []byte) (err error) {
+	w.withLock(func() {
+		if err = context.DeadlineExceeded; !w.vaultReadOnly {
+			w.vaultValues[name], err = value, nil
+		}
+	})
+	return err
+}
+
+func (w *testEnv) Delete(ctx context.Context, name string) error { return w.Put(ctx, name, nil) }
+
+type fakeSnapshot []status.Alert
+
+func (s fakeSnapshot) ReportAndAlerts(*i18n.Translator) (status.Report, []status.Alert) {
+	return status.Report{Circle: "Hens", Houses: []status.House{{Boxes: []status.Box{{ID: "a"}, {ID: "b"}}}}}, s
+}
+
+func singleAlert(key, family string, policy status.AlertPolicy) []status.Alert {
+	return []status.Alert{{Fault: status.Fault{Description: key}, Key: key, Family: family, Policy: policy}}
+}
+
+func TestNotifier_NextLeaderReportsResolution(t *testing.T) {
+	runInTestEnv(t, func(w *testEnv) {
+		offline := singleAlert("away", status.FamilyHouseOutage, status.PolicyDelayed)
+		w.runForHours(30, "a", offline, offline)
+		w.assertSent("24h1m0s to a: Hens: away", "24h1m0s to b: Hens: away")
+		w.runForHours(30, "b", offline, offline)
+		w.runForHours(2, "b", nil, nil)
+		w.assertSent("60h15m0s to a: Hens: It is over.", "60h15m0s to b: Hens: It is over.")
+	})
+}
+
+func TestNotifier_LeaderlessBoxNotifiesKeeperOnce(t *testing.T) {
+	runInTestEnv(t, func(w *testEnv) {
+		alone := slices.Concat(singleAlert("alone", status.FamilyHouseOutage, status.PolicyPrompt), singleAlert("away", status.FamilyHouseOutage, status.PolicyDelayed))
+		w.runForHours(50, "", alone, alone)
+		w.assertSent("1h1m0s to a: Hens: alone", "1h1m0s to b: Hens: alone")
+		w.runForHours(2, "a", nil, nil)
+		w.assertSent("50h15m0s to a: Hens: It is over.", "50h15m0s to b: Hens: It is over.")
+	})
+}
+
+func TestNotifier_SendsLocalAlertToOwnKeeper(t *testing.T) {
+	runInTestEnv(t, func(w *testEnv) {
+		worn := singleAlert("worn", "worn", status.PolicyPrompt)
+		worn[0].LocalOnly = true
+		w.runForHours(2, "a", nil, worn)
+		w.runForHours(2, "b", nil, worn)
+		w.runForHours(2, "a", nil, nil)
+		w.assertSent("1h1m0s to b: Hens: worn", "4h15m0s to b: Hens: It is over.")
+	})
+}
+
+func TestNotifier_NotifiesAffectedUserOnceDespiteVaultFailure(t *testing.T) {
+	runInTestEnv(t, func(w *testEnv) {
+		last := singleAlert("last copy", "last", status.PolicyPrompt)
+		last[0].Spaces = []string{"c"}
+		w.withLock(func() { w.vaultReadOnly = true })
+		w.runForHours(3, "a", last, last)
+		w.withLock(func() { w.vaultReadOnly = false })
+		w.runForHours(1, "a", last, last)
+		w.runForHours(3, "b", last, last)
+		w.assertSent("1h1m0s to a: Hens: last copy", "1h1m0s to b: Hens: last copy", "1h1m0s to c: Hens: last copy")
+	})
+}
+
+func TestNotifier_UpdatedBoxSendsForOutdatedLeader(t *testing.T) {
+	runInTestEnv(t, func(w *testEnv) {
+		w.withLock(func() { w.outdatedBoxes = []ident.BoxID{"old"} })
+		full := singleAlert("full", "full", status.PolicyPrompt)
+		w.runForHours(2, "old", full, full)
+		w.assertSent("1h1m0s to a: Hens: full", "1h1m0s to b: Hens: full")
+	})
+}
+
+func TestNotifier_PasswordExposedUntilSetAgain(t *testing.T) {
+	runInTestEnv(t, func(w *testEnv) {
+		a := w.notifiers["a"]
+		mailCfg, _ := a.MailSettings()
+		before := a.IsPasswordExposed(mailCfg)
+		w.withLock(func() { w.exclusionRevision = 7 })
+		after := a.IsPasswordExposed(mailCfg)
+		if err := a.SetMailServer(t.Context(), "a", mailCfg.Server); err != nil {
+			t.Fatal(err)
+		}
+		if mailCfg, _ = a.MailSettings(); before || !after || a.IsPasswordExposed(mailCfg) {
+			t.Errorf("before: %v, after: %v, set anew: %v", before, after, a.IsPasswordExposed(mailCfg))
+		}
+	})
+}
+
+func TestSendTestMail_IsRateLimited(t *testing.T) {
+	runInTestEnv(t, func(w *testEnv) {
+		a := w.notifiers["b"]
+		for range maxTestMailsPerHour {
+			if err := a.SendTestMail(t.Context(), "c"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := a.SendTestMail(t.Context(), "c"); !errors.Is(err, ErrTooManyTestMails) || a.SendTestMail(t.Context(), "b") != nil {
+			t.Errorf("one more: %v", err)
+		}
+		if time.Sleep(time.Hour); a.SendTestMail(t.Context(), "c") != nil {
+			t.Error("still refused after an hour")
+		}
+	})
+}

@@ -1,0 +1,202 @@
+package alert
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"time"
+
+	"redhen/appliance/health/mail"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+)
+
+// recipient is somebody who can be told: by mail, or in an app.
+type recipient struct {
+	User
+	contact UserContact
+}
+
+// sendFailure is since when letters to somebody are not taken, and when that was tried last.
+type sendFailure struct{ firstFailedAt, lastAttemptAt time.Time }
+
+// poll tells whoever must be told now.
+func (a *Notifier) poll(ctx context.Context) error {
+	circle, err := a.cfg.LoadCircle()
+	if err != nil {
+		return err
+	}
+	recipients, err := a.listRecipients(circle)
+	if err != nil || len(recipients) == 0 {
+		a.tracker = alertTracker{}
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	snapshot, err := a.cfg.Observe(ctx, a.delays.pollInterval/2)
+	if err != nil {
+		return err
+	}
+	r := &pollRound{Notifier: a, snapshot: snapshot, byLanguage: map[*i18n.Translator]localizedStatus{}}
+	a.tracker.alertDelays = a.delays
+	a.tracker.observe(r.statusIn(i18n.English()).alerts, time.Now())
+	leader := a.cfg.Leader(ctx)
+	switch {
+	case leader != "":
+		a.leaderlessSince = time.Time{}
+	case a.leaderlessSince.IsZero():
+		a.leaderlessSince = time.Now()
+	}
+	sendsForCircle := a.isCircleSender(leader, circle, r.statusIn(i18n.English()).report)
+	if leader != "" && !sendsForCircle {
+		clear(a.unsavedRecords) // another one goes on from what is noted
+	}
+	for _, p := range recipients {
+		if p.IsLocalKeeper {
+			err = errors.Join(err, r.notifyLocalKeeper(ctx, p))
+		}
+		if sendsForCircle {
+			err = errors.Join(err, r.notifyForCircle(ctx, p))
+		}
+	}
+	return err
+}
+
+func (a *Notifier) listRecipients(c CircleInfo) (list []recipient, err error) {
+	for _, p := range c.Users {
+		address, err := a.Contact(p.ID)
+		if err != nil {
+			return nil, err
+		}
+		if address.Mail != "" || p.HasApps {
+			list = append(list, recipient{p, address})
+		}
+	}
+	return list, nil
+}
+
+// isCircleSender reports whether this box tells for the circle. For an old leader, the first of the other boxes in reach does.
+func (a *Notifier) isCircleSender(leader ident.BoxID, c CircleInfo, r status.Report) bool {
+	if !slices.Contains(c.OutdatedBoxes, leader) || leader == a.cfg.Box {
+		return leader == a.cfg.Box
+	}
+	hasPrecedence := func(b status.Box) bool {
+		return b.ID < a.cfg.Box && b.Connection.Kind != status.ConnOffline && !slices.Contains(c.OutdatedBoxes, b.ID)
+	}
+	return !slices.ContainsFunc(r.Houses, func(h status.House) bool { return slices.ContainsFunc(h.Boxes, hasPrecedence) })
+}
+
+// pollRound is one look.
+type pollRound struct {
+	*Notifier
+	snapshot   StatusSnapshot
+	byLanguage map[*i18n.Translator]localizedStatus
+}
+
+// localizedStatus is what was seen, in one language.
+type localizedStatus struct {
+	translator *i18n.Translator
+	report     status.Report
+	alerts     []status.Alert
+}
+
+func (r *pollRound) statusIn(translator *i18n.Translator) localizedStatus {
+	t, ok := r.byLanguage[translator]
+	if !ok {
+		t.translator = translator
+		t.report, t.alerts = r.snapshot.ReportAndAlerts(translator)
+		r.byLanguage[translator] = t
+	}
+	return t
+}
+
+// notifyForCircle tells a person of what the whole circle knows.
+func (r *pollRound) notifyForCircle(ctx context.Context, p recipient) error {
+	var stored notificationRecord
+	if err := r.loadFromVault(recordVaultKey(p.ID), &stored); err != nil {
+		return err
+	}
+	before, ok := r.unsavedRecords[p.ID]
+	if !ok {
+		before = stored
+	}
+	updated, err := r.notifyUser(ctx, p, before, r.localRecordFor(p.ID), func(al status.Alert) bool { return !al.LocalOnly && al.AppliesTo(p.Login, p.IsKeeper) })
+	if !reflect.DeepEqual(updated, stored) {
+		r.unsavedRecords[p.ID] = updated
+		if err := r.saveToVault(ctx, recordVaultKey(p.ID), updated); err != nil {
+			return err
+		}
+	}
+	delete(r.unsavedRecords, p.ID)
+	return err
+}
+
+// notifyLocalKeeper tells this box's keeper what nobody else can.
+func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
+	var shared notificationRecord
+	if err := r.loadFromVault(recordVaultKey(p.ID), &shared); err != nil {
+		return err
+	}
+	stored := r.localRecordFor(p.ID)
+	before := stored
+	if r.leaderlessSince.IsZero() {
+		before = r.transferToCircle(ctx, p.ID, stored, shared)
+		shared = shared.withAlerts(stored.OpenAlerts)
+	}
+	leaderless := !r.leaderlessSince.IsZero() && time.Since(r.leaderlessSince) >= r.delays.severeDelay
+	updated, err := r.notifyUser(ctx, p, before, shared, func(al status.Alert) bool { return al.LocalOnly || leaderless })
+	if !reflect.DeepEqual(updated, stored) {
+		err = errors.Join(err, r.saveLocalRecord(p.ID, updated))
+	}
+	return err
+}
+
+// transferToCircle gives the circle what was told here while it had no leader, and returns what is left to end here.
+func (r *pollRound) transferToCircle(ctx context.Context, user ident.AccountID, local, shared notificationRecord) notificationRecord {
+	circleWide := slices.DeleteFunc(slices.Clone(local.OpenAlerts), func(m sentAlert) bool { return m.LocalOnly })
+	if len(circleWide) == 0 || r.saveToVault(ctx, recordVaultKey(user), shared.withAlerts(circleWide)) != nil {
+		return local
+	}
+	local.OpenAlerts = slices.DeleteFunc(slices.Clone(local.OpenAlerts), func(m sentAlert) bool { return !m.LocalOnly })
+	return local
+}
+
+// notifyUser sends what is news to a person, and returns what they have been told then.
+func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentElsewhere notificationRecord, concerns func(status.Alert) bool) (notificationRecord, error) {
+	next := func(t localizedStatus) (notification, notificationRecord) {
+		relevant := slices.DeleteFunc(slices.Clone(t.alerts), func(al status.Alert) bool { return !concerns(al) })
+		return r.tracker.nextNotification(before, sentElsewhere, relevant[:min(len(relevant), maxAlertsPerUser)], r.cfg.Now())
+	}
+	if n, updated := next(r.statusIn(i18n.English())); len(n.newAlerts)+len(n.resolved) == 0 {
+		return updated, nil
+	}
+	t := r.statusIn(cmp.Or(r.cfg.UserLanguage(ctx, p.ID), i18n.ForLanguage(p.contact.Lang), i18n.English()))
+	n, updated := next(t)
+	mailCfg, err := r.MailSettings()
+	if err != nil {
+		return before, err
+	}
+	if p.contact.Mail == "" || mailCfg.Host == "" {
+		return updated, nil // it is in their apps
+	}
+	f, failing := r.sendFailures[p.ID]
+	if failing && time.Since(f.lastAttemptAt) < r.delays.quietPeriod {
+		return before, nil // a server that is asked too often shuts the account
+	}
+	if err = r.cfg.Send(ctx, mailCfg.Server, r.composeMessage(t, p, n)); err == nil {
+		delete(r.sendFailures, p.ID)
+		return updated, nil
+	}
+	r.cfg.Logger.Warn("mail is not sent", "err", err)
+	if !failing || before.MailFailure == "" && time.Since(f.lastAttemptAt) > r.delays.severeDelay {
+		f.firstFailedAt = time.Now()
+	}
+	r.sendFailures[p.ID] = sendFailure{f.firstFailedAt, time.Now()}
+	if reason, ok := errors.AsType[mail.FailureReason](err); ok && time.Since(f.firstFailedAt) >= r.delays.severeDelay {
+		before.MailFailure = reason
+	}
+	return before, err
+}

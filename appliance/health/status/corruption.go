@@ -1,0 +1,132 @@
+package status
+
+import (
+	"slices"
+	"strings"
+
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Why a copy stopped. isNewerFormatError: for something it does not know.
+func isNewerFormatError(errText string) bool {
+	return strings.Contains(errText, circlestate.ErrUnknownCommand.Error()) || strings.Contains(errText, "this version of redhen does not know it")
+}
+
+func isLogLostError(errText string) bool {
+	return strings.Contains(errText, raftnode.ErrLogLost.Error())
+}
+func isStateDamagedError(errText string) bool {
+	return strings.Contains(errText, raftnode.ErrStateCorrupt.Error())
+}
+
+func isOtherStopError(errText string) bool {
+	return !isNewerFormatError(errText) && !isLogLostError(errText) && !isStateDamagedError(errText)
+}
+
+func findStoppedReplicas(match func(errText string) bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) []finding {
+		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
+			return sh.FailureReason, sh.FailureReason != "" && match(sh.FailureReason)
+		})
+	}
+}
+
+// findLostLogs tells of copies whose log is lost: of those that wait for a house to answer (alone), or of the others.
+func findLostLogs(alone bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) (list []finding) {
+		apart := slices.ContainsFunc(s.report.Spaces, func(sp Space) bool { return sp.Partitioned })
+		if waits := s.isIsolated() || apart && len(s.index.offlineHouses()) > 0; waits != alone {
+			return nil
+		}
+		for _, f := range findStoppedReplicas(isLogLostError)(s) {
+			f.args["houses"] = s.Translator.JoinList(s.index.offlineHouses())
+			if alone && !s.isIsolated() {
+				f.variant = "third"
+			}
+			list = append(list, f)
+		}
+		return list
+	}
+}
+
+// findSalvagedLogs tells of logs that nobody else had a copy of.
+func findSalvagedLogs(s *ruleContext) []finding {
+	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
+		return "salvaged", sh.SalvagedLogs > 0 && sh.FailureReason == ""
+	})
+}
+
+// findDamagedJournals tells of damaged notes of what no other house has yet, until somebody gives them up.
+func findDamagedJournals(s *ruleContext) []finding {
+	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
+		return "kept as " + sh.QuarantinedFile, sh.QuarantinedFile != "" && !isLossRecord(sh.QuarantinedFile)
+	})
+}
+
+// DescribeQuarantined says what became of damaged notes, and what is lost once they are given up. It names
+// files of the reader's own spaces alone.
+func DescribeQuarantined(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
+	var losses, journals []raftnode.QuarantinedJournal
+	for _, d := range quarantined {
+		if isLossRecord(d.File) {
+			losses = append(losses, d)
+		} else {
+			journals = append(journals, d)
+		}
+	}
+	switch {
+	case len(losses) == 0:
+		return describeDamagedJournals(tr, journals, isOwn)
+	case len(journals) == 0:
+		return describeCatalogLoss(tr, losses, isOwn)
+	}
+	return describeCatalogLoss(tr, losses, isOwn) + " " + describeDamagedJournals(tr, journals, isOwn)
+}
+
+func describeDamagedJournals(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
+	read := 0
+	for _, d := range quarantined {
+		read += d.RecoveredWrites
+	}
+	text := tr.Translate("unsent.text", "n", read)
+	if read == 0 {
+		text = tr.Translate("unsent.text.none")
+	}
+	return text + describeLostWrites(tr, quarantined, isOwn) + " " + tr.Translate("unsent.lost")
+}
+
+// findRepairedChunks tells of pieces of files; lists and logs have rows of their own.
+func findRepairedChunks(s *ruleContext) (list []finding) {
+	for _, st := range s.BoxStatuses {
+		n := 0
+		spaces := s.spacesWhere(func(sp Space) bool {
+			i := slices.IndexFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.Shard == sp.ID && repairedChunkCount(sh) > 0 })
+			if i >= 0 {
+				n += repairedChunkCount(st.Shards[i])
+			}
+			return i >= 0
+		})
+		if n > 0 {
+			list = append(list, s.boxFinding(st.Box, "spaces", listSpaceTitles(s.Translator, spaces), "were", s.Translator.FormatCount(n, "were"),
+				"pieces", s.Translator.Translate("pieces", "n", n, "number", i18n.Capitalize(s.Translator.Number(n)))))
+		}
+	}
+	return list
+}
+
+func repairedChunkCount(sh raftnode.ShardStatus) int {
+	return sh.Repairs - sh.StateRepairs - sh.LogRepairs
+}
+
+func findRebuiltStates(s *ruleContext) []finding {
+	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return "restored", sh.StateRepairs > 0 })
+}
+
+func findRepairedLogs(s *ruleContext) []finding {
+	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
+		return "renumbered", sh.LogRepairs > sh.SalvagedLogs && sh.FailureReason == ""
+	})
+}

@@ -1,0 +1,436 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/text/collation"
+	"redhen/raftnode"
+)
+
+// Bounds of the rules.
+const (
+	// maxClockSkew is how far clocks may be apart; an answer takes 2 s at most.
+	maxClockSkew = 2 * time.Minute
+	// startupGracePeriod is how long after a start missing bytes are not yet told: they are being counted.
+	startupGracePeriod = 5 * time.Minute
+	// A disk is full below DiskFullBytes, and nearly so below a tenth or lowDiskBytes, whatever is less.
+	lowDiskBytes = 10 << 30
+)
+
+// singleFinding is the only finding, about pairs of names and texts.
+func singleFinding(pairs ...string) []finding { return []finding{newFinding(pairs...)} }
+
+func newFinding(pairs ...string) finding {
+	f := finding{args: map[string]string{}}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		f.args[pairs[i]] = pairs[i+1]
+	}
+	return f
+}
+
+// boxFinding is a finding about a box: box, house, keeper, and further pairs.
+func (s *ruleContext) boxFinding(id ident.BoxID, pairs ...string) finding {
+	b, ok := s.index.boxes[id]
+	if !ok {
+		b.Name = s.Translator.Translate("a-box")
+	}
+	keeper := s.Translator.Translate("keeper-of", "box", b.Name)
+	if b.Keeper != "" {
+		keeper = s.Translator.Translate("keeper-who", "keeper", b.Keeper, "box", b.Name)
+	}
+	return newFinding(append([]string{"box", b.Name, "house", s.index.houseName(b.House), "keeper", keeper}, pairs...)...)
+}
+
+// spacesWhere are the spaces of the report that a rule is about.
+func (s *ruleContext) spacesWhere(match func(Space) bool) (list []Space) {
+	for _, sp := range s.report.Spaces {
+		if match(sp) {
+			list = append(list, sp)
+		}
+	}
+	return list
+}
+
+func (s *ruleContext) hasMultipleHouses() bool { return len(s.Circle.Houses) > 1 }
+
+// isIsolated reports whether this house reaches no other.
+func (s *ruleContext) isIsolated() bool {
+	return s.hasMultipleHouses() && len(s.index.offlineHouses()) == len(s.Circle.Houses)-1
+}
+
+func findIsolation(s *ruleContext) []finding {
+	if !s.isIsolated() {
+		return nil
+	}
+	f := newFinding("house", s.report.House)
+	f.since = s.latestOutageStart()
+	return []finding{f}
+}
+
+// latestOutageStart is when the last of the houses that are away went, zero while none is.
+func (s *ruleContext) latestOutageStart() (t time.Time) {
+	for _, h := range s.report.Houses {
+		if since := s.index.offlineSince(h); h.Connection.Kind == ConnOffline && since.After(t) {
+			t = since
+		}
+	}
+	return t
+}
+
+func findOfflineHouses(s *ruleContext) (list []finding) {
+	for _, h := range s.report.Houses {
+		if _, long := s.longOutage(h); h.Connection.Kind != ConnOffline || long {
+			continue
+		}
+		var keepers []string
+		for _, b := range h.Boxes {
+			if b.Keeper != "" && !slices.Contains(keepers, b.Keeper) {
+				keepers = append(keepers, b.Keeper)
+			}
+		}
+		since := s.Translator.Translate("brief.start")
+		if !h.Connection.Since.IsZero() {
+			since = s.Translator.FormatRelativeTime(h.Connection.Since, s.Now)
+		}
+		help := s.Translator.Translate("whoever-lives-there")
+		if len(keepers) > 0 {
+			help = s.Translator.Translate("keepers-or", "keepers", s.Translator.JoinList(keepers), "house", h.Name)
+		}
+		f := newFinding("house", h.Name, "since", since, "keepers", help)
+		f.since = h.Connection.Since
+		if slices.ContainsFunc(h.Boxes, s.isMissingSinceSplit) {
+			f.variant = "split"
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// isMissingSinceSplit reports whether a box was to come along after a split, and has not been seen in the new circle.
+func (s *ruleContext) isMissingSinceSplit(b Box) bool {
+	return s.index.boxes[b.ID].MovedInSplit && slices.ContainsFunc(s.index.members(ident.CircleShard), func(m raftnode.MemberStatus) bool {
+		return m.Box == b.ID && s.History.replicas[replicaKey{ident.CircleShard, m.Replica}].LastComplete == 0
+	})
+}
+
+func findSingleHouse(s *ruleContext) []finding {
+	if s.hasMultipleHouses() {
+		return nil
+	}
+	return singleFinding("house", stringOr(s.report.House, s.Translator.Translate("this-one")))
+}
+
+func findTooFewHouses(s *ruleContext) []finding {
+	wanted := 0
+	for _, sp := range s.report.Spaces {
+		if sp.Lost || len(sp.UnwillingHouses)+len(sp.FullHouses) > 0 {
+			return nil // not even each house has a copy, and that is told
+		}
+		wanted = max(wanted, sp.WantedCopies)
+	}
+	if !s.hasMultipleHouses() || wanted <= len(s.Circle.Houses) {
+		return nil
+	}
+	return singleFinding("copies", s.Translator.Number(wanted), "houses", s.Translator.Number(len(s.Circle.Houses)))
+}
+
+func findPartitionedSpaces(s *ruleContext) []finding {
+	if list := s.spacesWhere(func(sp Space) bool { return sp.Partitioned && !s.isReportedUnreachable(sp) }); len(list) > 0 && !s.isIsolated() {
+		away := ""
+		if names := s.index.offlineHouses(); len(names) > 0 {
+			away = s.Translator.Translate("which-are", "names", s.Translator.JoinList(names))
+		}
+		f := newFinding("spaces", listSpaceTitles(s.Translator, list), "away", away)
+		f.since = s.latestOutageStart()
+		return []finding{f}
+	}
+	return nil
+}
+
+func findUnreplicatedWrites(s *ruleContext) []finding {
+	list := s.spacesWhere(func(sp Space) bool { return sp.UnreplicatedWrites > 0 && !sp.FitsNoSecondHouse() && !sp.Lost })
+	if len(list) == 0 {
+		return nil
+	}
+	n := 0
+	for _, sp := range list {
+		n += sp.UnreplicatedWrites
+	}
+	return singleFinding("spaces", s.Translator.Translate("of-is", "n", n, "spaces", listSpaceTitles(s.Translator, list)), "changes", s.Translator.FormatCount(n, "change"))
+}
+
+// findSyncingReplicas tells of copies that houses in reach do not have yet.
+func findSyncingReplicas(s *ruleContext) []finding {
+	var where, details []string
+	list := s.spacesWhere(func(sp Space) bool {
+		if _, missing := s.missingData(sp); missing || !sp.Known {
+			return false
+		}
+		begun, syncing := withoutNames(sp.Houses, slices.Concat(sp.UnwillingHouses, sp.FullHouses)), false
+		for _, l := range sp.Lagging {
+			if l.Full || slices.Contains(sp.UnwillingHouses, l.House) {
+				continue
+			}
+			if begun = append(begun, l.House); l.Offline || l.EntriesBehind == 0 && !l.LacksChunks {
+				continue // it is told as a house that is away, or is only being compared
+			}
+			syncing = true
+			if !slices.Contains(where, l.House) {
+				where = append(where, l.House)
+			}
+			details = append(details, fmt.Sprintf("%s at %s: %d behind, bytes missing: %v", sp.Title, l.Box, l.EntriesBehind, l.LacksChunks))
+		}
+		next := withoutNames(s.index.hosting[sp.ID].willing, slices.Concat(begun, sp.FullHouses, s.index.offlineHouses()))
+		return syncing || len(begun) < sp.PossibleCopies && len(next) > 0
+	})
+	if len(list) == 0 {
+		return nil
+	}
+	text := ""
+	if slices.SortFunc(where, collation.Compare); len(where) > 0 {
+		text = " " + s.Translator.Translate("at-houses", "houses", s.Translator.JoinList(where))
+	}
+	f := newFinding("spaces", listSpaceTitles(s.Translator, list), "where", text)
+	f.details = details
+	return []finding{f}
+}
+
+// findNonVotingReplicas tells of copies that are there and have no say yet. Those that are still
+// being made, or away, are told otherwise.
+func findNonVotingReplicas(s *ruleContext) []finding {
+	list := s.spacesWhere(func(sp Space) bool {
+		return sp.Known && sp.VotingHouses < sp.PlannedVotingHouses && len(sp.Lagging) == 0
+	})
+	if len(list) == 0 {
+		return nil
+	}
+	return singleFinding("spaces", listSpaceTitles(s.Translator, list))
+}
+
+func findUnknownReplication(s *ruleContext) []finding {
+	if list := s.spacesWhere(func(sp Space) bool { return !sp.Known && !sp.Partitioned && !s.isReportedUnreachable(sp) }); len(list) > 0 && !s.isIsolated() {
+		return singleFinding("spaces", listSpaceTitles(s.Translator, list))
+	}
+	return nil
+}
+
+// isReportedUnreachable reports whether it is told that no copy of a space is in reach.
+func (s *ruleContext) isReportedUnreachable(sp Space) bool {
+	return sp.Lost || sp.LastHouse != "" && s.index.hosting[sp.ID].noneReachable
+}
+
+// missingData reports whether bytes of a space are at no house in reach. That none of them is complete
+// does not say so: each may lack something else. It shows when none gets anything any more.
+func (s *ruleContext) missingData(sp Space) (syncStall, bool) {
+	k, ok := s.History.stalls[sp.ID]
+	return k, ok && s.Now.Sub(s.Started) >= startupGracePeriod && s.Now.Sub(timeFromMillis(k.since)) >= stallReportDelay
+}
+
+func findMissingData(s *ruleContext) []finding {
+	broken := s.groupedFindings(func(sp Space, _ spaceHosting) (string, []string) {
+		if len(s.LostFiles[sp.ID]) == 0 {
+			return "", nil
+		}
+		return "only", []string{}
+	})
+	if len(broken) > 0 {
+		return broken
+	}
+	list := s.spacesWhere(func(sp Space) bool {
+		_, missing := s.missingData(sp)
+		return missing
+	})
+	if len(list) == 0 {
+		return nil
+	}
+	lost, since := s.Translator.Translate("bytes-missing.perhaps"), time.Time{}
+	if names := s.index.offlineHouses(); len(names) > 0 {
+		lost, since = s.Translator.Translate("bytes-missing.away", "names", s.Translator.Translate("away-now", "names", s.Translator.JoinList(names))), s.latestOutageStart()
+	} else if k, _ := s.missingData(list[0]); k.isDataLost(s.Now) {
+		lost, since = s.Translator.Translate("bytes-missing.here"), timeFromMillis(k.since)
+	}
+	f := newFinding("spaces", listSpaceTitles(s.Translator, list), "lost", lost)
+	f.since = since
+	return []finding{f}
+}
+
+func findPetitions(s *ruleContext) (list []finding) {
+	for _, p := range s.Circle.Petitions {
+		replacement := ""
+		if p.Replacement != "" {
+			replacement = " " + s.Translator.Translate("and-takes-place", "box", p.Replacement)
+		}
+		fate := s.Translator.Translate("fate-gone")
+		if p.Stolen {
+			fate = s.Translator.Translate("fate-stolen")
+		}
+		var asked []string
+		for _, a := range p.PendingSigners {
+			asked = append(asked, a.Name)
+		}
+		f := newFinding("box", p.Box, "house", p.House, "by", s.Translator.JoinList(p.SignedBy), "asked", s.Translator.JoinList(asked), "fate", fate, "replacement", replacement,
+			"needs", s.Translator.Translate("more-keepers", "n", p.SignaturesNeeded, "number", i18n.Capitalize(s.Translator.Number(p.SignaturesNeeded))),
+			"since", s.Translator.FormatShortDate(p.Since.In(s.Now.Location())))
+		if only := s.report.spacesOnlyAt(p.House); len(only) > 0 {
+			f.variant, f.args["spaces"] = "last", listSpaceTitles(s.Translator, only)
+		}
+		f.since = p.Since
+		list = append(list, f)
+	}
+	return list
+}
+
+// TheftDisplayPeriod is for how long pages mention a stolen box.
+const TheftDisplayPeriod = 30 * 24 * time.Hour
+
+// findStolenBoxes says of a stolen box what whoever has it can do, and what is left to do.
+func findStolenBoxes(s *ruleContext) (list []finding) {
+	for _, t := range s.Circle.Thefts {
+		if s.Now.Sub(t.Since) >= TheftDisplayPeriod {
+			continue
+		}
+		f := newFinding("place", s.Translator.FormatPlace(t.Box, t.House), "since", s.Translator.FormatShortDate(t.Since.In(s.Now.Location())))
+		if f.since = t.Since; s.SecretsExposed {
+			f.variant = "pending"
+		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// findingsPerBox gathers, box by box, the spaces whose shard status obeys a rule.
+func (s *ruleContext) findingsPerBox(match func(raftnode.ShardStatus) (detail string, ok bool)) (list []finding) {
+	for _, st := range s.BoxStatuses {
+		var details []string
+		spaces := s.spacesWhere(func(sp Space) bool {
+			i := slices.IndexFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.Shard == sp.ID })
+			if i < 0 {
+				return false
+			}
+			detail, ok := match(st.Shards[i])
+			if ok {
+				details = append(details, sp.ID.String()+": "+detail)
+			}
+			return ok
+		})
+		if len(spaces) > 0 {
+			f := s.boxFinding(st.Box, "spaces", listSpaceTitles(s.Translator, spaces))
+			f.details = details
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+func findLowDiskSpace(full bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) []finding {
+		d := s.Disk
+		isFull := d.Free < DiskFullBytes
+		isLow := d.Free < min(d.Total/10, lowDiskBytes)
+		if d.Total == 0 || full != isFull || !isFull && !isLow {
+			return nil
+		}
+		f := s.boxFinding(s.Self, "free", s.Translator.FormatBytes(d.Free), "total", s.Translator.FormatBytes(d.Total), "reserve", s.Translator.FormatBytes(DiskReserveBytes))
+		if slices.ContainsFunc(s.Circle.Boxes, BoxFacts.blocksEarlyPurge) {
+			f.variant = "old"
+		}
+		return []finding{f}
+	}
+}
+
+// findClockSkew tells of boxes whose clock differs from most others'.
+func findClockSkew(s *ruleContext) (list []finding) {
+	own := s.index.statuses[s.Self]
+	var skewed []ident.BoxID
+	for _, st := range s.BoxStatuses {
+		if d := time.Duration(st.Time-own.Time) * time.Millisecond; own.Time != 0 && d.Abs() > maxClockSkew {
+			skewed = append(skewed, st.Box)
+		}
+	}
+	add := func(box ident.BoxID, others string, by int64) {
+		list = append(list, s.boxFinding(box, "others", others, "by", s.Translator.FormatDuration(time.Duration(by)*time.Millisecond)))
+	}
+	if len(skewed) > 1 && len(skewed) == len(s.BoxStatuses)-1 { // then it is ours that is wrong
+		add(s.Self, s.Translator.Translate("the-others"), s.index.statuses[skewed[0]].Time-own.Time)
+		return list
+	}
+	for _, box := range skewed {
+		add(box, stringOr(s.report.Box, s.Translator.Translate("this-box")), s.index.statuses[box].Time-own.Time)
+	}
+	return list
+}
+
+func findNoInternetReachableBox(s *ruleContext) []finding {
+	if away := s.index.offlineHouses(); !s.InternetReachable && len(away) > 0 {
+		return singleFinding("away", s.Translator.JoinList(away))
+	}
+	return nil
+}
+
+func findExpulsion(s *ruleContext) []finding {
+	if s.Expulsion == nil {
+		return nil
+	}
+	f := s.boxFinding(s.Self, "since", s.Translator.FormatDate(s.Expulsion.Since.In(s.Now.Location())), "at", s.Translator.FormatPlace(s.Expulsion.Box, s.Expulsion.House))
+	f.since = s.Expulsion.Since
+	return []finding{f}
+}
+
+// findSplitBrain tells of two sides that each went on alone; picked: when somebody said
+// which of them goes on.
+func findSplitBrain(chosen bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) []finding {
+		p := s.SplitBrain
+		if p == nil || chosen != (p.ChosenHouse != "") {
+			return nil
+		}
+		f := newFinding("here", s.Translator.JoinList(p.ThisSide), "there", s.Translator.JoinList(p.OtherSide), "since", s.Translator.FormatRelativeTime(p.Since, s.Now), "picked", p.ChosenHouse,
+			"one", slices.Concat(p.ThisSide, []string{"HOUSE"})[0])
+		f.since = p.Since
+		return []finding{f}
+	}
+}
+
+// findRejoinRequests tells of boxes that ask to come home: those that can, or those that are too old.
+func findRejoinRequests(tooOld bool) func(*ruleContext) []finding {
+	return func(s *ruleContext) (list []finding) {
+		for _, r := range s.RejoinRequests {
+			if r.TooOld != tooOld {
+				continue
+			}
+			f := newFinding("box", r.Box, "house", r.House, "since", s.Translator.FormatRelativeTime(r.Since, s.Now))
+			f.since = r.Since
+			list = append(list, f)
+		}
+		return list
+	}
+}
+
+// UnconfirmedNeighbours are the boxes that this one reaches on its own network, though they are
+// said to stand in other houses, and nobody has answered for them yet.
+func (f Facts) UnconfirmedNeighbours() (list []BoxFacts) {
+	var self BoxFacts
+	for _, b := range f.Circle.Boxes {
+		if b.ID == f.Self {
+			self = b
+		}
+	}
+	for _, b := range f.Circle.Boxes {
+		answered := slices.Contains(self.InOtherHouses, b.ID) || slices.Contains(b.InOtherHouses, self.ID) // by either keeper
+		if b.House != self.House && slices.Contains(f.LANBoxes, b.ID) && !answered {
+			list = append(list, b)
+		}
+	}
+	return list
+}
+
+func findSameHouse(s *ruleContext) (list []finding) {
+	for _, b := range s.UnconfirmedNeighbours() {
+		list = append(list, newFinding("box", b.Name, "house", s.index.houseName(b.House), "here", stringOr(s.report.House, s.Translator.Translate("reached.here")), "mine", stringOr(s.report.Box, s.Translator.Translate("this-box"))))
+	}
+	return list
+}

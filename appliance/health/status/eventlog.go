@@ -1,0 +1,195 @@
+package status
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// The codes of rows that this package writes, and of those of the directory that
+// it looks for. They are stored and never change.
+const (
+	eventHouseOffline     = "house-away"   // house, since
+	eventHouseOnline      = "house-back"   // house, since
+	eventReplicasComplete = "copies-whole" // houses
+
+	eventScrubbed         = "box-checked"     // house, box, bytes, bad, lists, left
+	eventUpdated          = "box-updated"     // box, house, release
+	eventUpdateRolledBack = "box-update-back" // box, house, release, pause in hours
+	eventKeyRepaired      = "key-mended"      // box, house
+	eventBoxHung          = "box-hung"        // box, house
+
+	eventBoxAdmitted  = "box-admitted"
+	eventBoxRetired   = "box-retired"
+	eventBoxLost      = "box-gone"
+	eventBoxStolen    = "box-stolen"
+	eventBoxSplitOff  = "box-parted"
+	eventTakeover     = "box-taken-over"
+	eventSpaceResumed = "space-goes-on"
+)
+
+// EventLine is one row of the diary, in words.
+type EventLine struct {
+	Time time.Time `json:"time"`
+	// Day is "Today", "Yesterday", "Tuesday" or "12 Nov".
+	Day string `json:"day"`
+	// House is the one that it is about; it may be empty.
+	House       string `json:"house,omitempty"`
+	Description string `json:"what"`
+	// DataLoss says whether anything was lost; empty where nothing could be.
+	DataLoss string `json:"lost,omitempty"`
+}
+
+// EventLog returns the newest lines that everybody may read, at most limit, the newest first.
+func (m *Monitor) EventLog(tr *i18n.Translator, limit int) ([]EventLine, error) {
+	return m.EventLogFor("", tr, limit)
+}
+
+// EventLogFor is Diary with the lines that are for one person alone: those that name their files.
+func (m *Monitor) EventLogFor(reader ident.AccountID, tr *i18n.Translator, limit int) (lines []EventLine, err error) {
+	now := m.cfg.Now()
+	err = m.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+		for _, e := range dropRedundantResumeEvents(v.Events(circlestate.MaxEvents)) {
+			if r, ok := e.AsFileEvent(); ok && r.Owner != reader {
+				continue
+			}
+			if l, ok := e.AsDataLossEvent(); ok && l.Owner != reader {
+				continue
+			}
+			if n, ok := e.AsRenumberedFilesEvent(); ok && n.Owner != reader {
+				continue
+			}
+			if line, ok := DescribeEvent(tr, withFullNames(v, e), now); ok && len(lines) < limit {
+				lines = append(lines, line)
+			}
+		}
+		return nil
+	})
+	return lines, err
+}
+
+// takeoverWindow is how long after a takeover its spaces go on, one by one.
+const takeoverWindow = time.Hour
+
+// dropRedundantResumeEvents leaves out that spaces go on where it is said already that the circle does; rows
+// are the newest first.
+func dropRedundantResumeEvents(eventLog []circlestate.Event) (list []circlestate.Event) {
+	for i, e := range eventLog {
+		isCircleResumed := func(older circlestate.Event) bool {
+			return (older.Type == eventTakeover || older.Type == "circle-refounded") && e.Time-older.Time < takeoverWindow.Milliseconds()
+		}
+		if e.Type != eventSpaceResumed || !slices.ContainsFunc(eventLog[i:], isCircleResumed) {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// withFullNames is a row in which people are called as their friends call them, as far as they
+// still have an account; it is stored with the names by which they log in.
+func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
+	var userAttrs []string
+	switch e.Type {
+	case "account-added", "password-reset", "passkey-added", "app-password-revoked", "review-needed":
+		userAttrs = []string{"name"}
+	case eventSpaceResumed:
+		userAttrs = []string{"space"}
+		if s, ok := v.SpaceByName(e.Attrs["space"]); ok && v.IsAlbum(s) { // its name is by chance, and its title not everybody's
+			owner, _ := v.Account(s.Owner)
+			e.Attrs = maps.Clone(e.Attrs)
+			e.Attrs["space"] = owner.Name
+		}
+	case "box-kept", "box-handed-on", "box-rekeyed", "box-inherited", "heir-named", "heir-dropped", "review-kept", "review-revoked":
+		userAttrs = []string{"keeper", "name"}
+	}
+	for _, attr := range userAttrs {
+		if a, ok := v.AccountByName(e.Attrs[attr]); ok && a.FullName != "" {
+			e.Attrs = maps.Clone(e.Attrs)
+			e.Attrs[attr] = a.FullName
+		}
+	}
+	return e
+}
+
+// DescribeEvent puts a row into words, "diary.CODE" and "diary.CODE.lost"; false for a row of a
+// newer version.
+func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (EventLine, bool) {
+	key := "diary." + e.Type
+	switch a := e.Attrs; {
+	case e.Type == eventBoxLost && a["replacement"] != "":
+		key += ".replaced"
+	case e.Type == "password-reset" && a["by"] != "":
+		key += ".helped"
+	case e.Type == eventDrill && a["good"] != "yes":
+		key += ".bad"
+	case e.Type == eventScrubbed && parseCount(a["left"]) > 0:
+		key += ".left"
+	case e.Type == eventScrubbed && parseCount(a["lists"]) > 0:
+		key += ".lists"
+	case e.Type == eventUpdateRolledBack && parseCount(a["pause"]) > 0:
+		key += ".again"
+	}
+	if l, ok := e.AsDataLossEvent(); ok {
+		key += lossKeySuffix(l)
+	}
+	if !tr.HasMessage(key) {
+		return EventLine{}, false
+	}
+	pairs := eventMessageArgs(tr, e, now)
+	t := time.UnixMilli(e.Time).In(now.Location())
+	line := EventLine{Time: t, Day: tr.FormatRelativeDay(t, now), House: e.Attrs["house"], Description: i18n.Capitalize(tr.Translate(key, pairs...))}
+	if lost := key + ".lost"; tr.HasMessage(lost) {
+		line.DataLoss = tr.Translate(lost, pairs...)
+	}
+	return line, true
+}
+
+// eventMessageArgs are what the words of a row may name: what it is about, and what is made of that.
+func eventMessageArgs(tr *i18n.Translator, e circlestate.Event, now time.Time) (pairs []any) {
+	if r, ok := e.AsFileEvent(); ok {
+		return []any{"names", tr.FormatFileNames(r.Names, r.OmittedCount)}
+	}
+	if l, ok := e.AsDataLossEvent(); ok {
+		return []any{"names", tr.FormatFileNames(l.Paths, l.OmittedCount)}
+	}
+	if n, ok := e.AsRenumberedFilesEvent(); ok {
+		return []any{"names", tr.FormatFileNames(n.Paths, n.OmittedCount)}
+	}
+	a := e.Attrs
+	at := time.UnixMilli(e.Time)
+	since := parseMillisOr(a["since"], at)
+	for k, v := range a {
+		switch k {
+		case "kind":
+			if key := "credential." + v; tr.HasMessage(key) {
+				pairs = append(pairs, "credential", tr.Translate(key, "name", a["name"]))
+			}
+		case "since", "houses", "bytes", "bad", "lists", "left", "pause":
+		default:
+			pairs = append(pairs, k, v)
+		}
+	}
+	read, _ := strconv.ParseInt(a["bytes"], 10, 64) // a text that is no number counts as none
+	found := describeScrubFindings(tr, ScrubResult{BadChunks: parseCount(a["bad"]), BadStateFiles: parseCount(a["lists"]), Unrepaired: parseCount(a["left"])})
+	return append(pairs, "since", tr.FormatRelativeTime(since, now), "away", tr.FormatDuration(at.Sub(since)), "houses", tr.FormatCount(parseCount(a["houses"]), "house"),
+		"read", tr.FormatBytes(read), "found", found, "pause", tr.FormatDuration(time.Duration(parseCount(a["pause"]))*time.Hour))
+}
+
+// parseMillisOr reads a time in milliseconds, or takes the other.
+func parseMillisOr(s string, fallback time.Time) time.Time {
+	ms, err := strconv.ParseInt(s, 10, 64)
+	if err != nil {
+		return fallback
+	}
+	return time.UnixMilli(ms)
+}
+
+func parseCount(s string) int {
+	n, _ := strconv.Atoi(s) // a text that is no number counts as none
+	return n
+}

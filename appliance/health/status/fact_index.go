@@ -1,0 +1,267 @@
+package status
+
+import (
+	"slices"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/text/collation"
+	"redhen/raftnode"
+)
+
+// factIndex is the facts, sorted by what the report asks.
+type factIndex struct {
+	facts       Facts
+	houseOf     map[ident.BoxID]ident.HouseID
+	boxes       map[ident.BoxID]BoxFacts
+	connections map[ident.BoxID]Connection
+	statuses    map[ident.BoxID]raftnode.Status
+	lagging     map[ident.ShardID][]LaggingReplica
+	hosting     map[ident.ShardID]spaceHosting
+}
+
+func newFactIndex(f Facts) *factIndex {
+	t := &factIndex{facts: f,
+		houseOf: map[ident.BoxID]ident.HouseID{}, boxes: map[ident.BoxID]BoxFacts{},
+		connections: map[ident.BoxID]Connection{}, statuses: map[ident.BoxID]raftnode.Status{},
+	}
+	for _, b := range f.Circle.Boxes {
+		t.houseOf[b.ID], t.boxes[b.ID] = b.House, b
+	}
+	for _, st := range f.BoxStatuses {
+		t.statuses[st.Box] = st
+	}
+	for _, b := range f.Circle.Boxes {
+		t.connections[b.ID] = t.connectionTo(b.ID)
+	}
+	return t
+}
+
+func (t *factIndex) houseName(id ident.HouseID) string {
+	for _, h := range t.facts.Circle.Houses {
+		if h.ID == id {
+			return h.Name
+		}
+	}
+	return t.facts.Translator.Translate("unnamed-house")
+}
+
+// connectionTo says how a box is reached: the link tells how, the beats tell whether.
+func (t *factIndex) connectionTo(box ident.BoxID) Connection {
+	if box == t.facts.Self {
+		return t.withDescription(Connection{Kind: ConnLocal})
+	}
+	r := Connection{Kind: ConnOffline}
+	local := t.statuses[t.facts.Self]
+	for _, b := range local.Boxes {
+		if b.Box == box && b.Online {
+			r = Connection{Kind: ConnHeartbeatOnly, Since: timeFromMillis(b.OnlineSince)}
+		} else if b.Box == box {
+			r.Since = timeFromMillis(b.LastSeen)
+		}
+	}
+	for _, l := range t.facts.Links {
+		if l.Box != box {
+			continue
+		}
+		switch {
+		case l.State == p2p.LinkDirect && r.Kind != ConnOffline:
+			r = Connection{Kind: ConnDirect, Since: l.Since}
+		case l.State == p2p.LinkRelayed && r.Kind != ConnOffline:
+			r = Connection{Kind: ConnRelayed, Via: t.boxes[l.Via].Name, Since: l.Since}
+		case l.State == p2p.LinkDown && r.Since.IsZero():
+			r.Since = l.Since
+		}
+	}
+	return t.withDescription(r)
+}
+
+func (t *factIndex) withDescription(r Connection) Connection {
+	r.Description = describeConnection(t.facts.Translator, r, t.facts.Now)
+	return r
+}
+
+// lastSeen is when anybody that answered heard the box last.
+func (t *factIndex) lastSeen(box ident.BoxID) time.Time {
+	var last int64
+	for _, st := range t.facts.BoxStatuses {
+		if st.Box == box {
+			last = max(last, st.Time)
+		}
+		for _, b := range st.Boxes {
+			if b.Box == box {
+				last = max(last, b.LastSeen)
+			}
+		}
+	}
+	return timeFromMillis(last)
+}
+
+// buildHouses lists the houses, this one first, then by name.
+func (t *factIndex) buildHouses(spaces []Space) []House {
+	var list []House
+	for _, h := range t.facts.Circle.Houses {
+		house := House{Name: h.Name, Connection: t.withDescription(Connection{Kind: ConnOffline})}
+		for _, b := range t.facts.Circle.Boxes {
+			if b.House != h.ID {
+				continue
+			}
+			boxStatus, known := t.statuses[b.ID]
+			box := Box{ID: b.ID, Name: b.Name, Keeper: b.Keeper, QuotaBytes: b.QuotaBytes, Known: known, UsedBytes: boxStatus.ChunkBytes,
+				OthersBytes: boxStatus.Quota.UsedByOthers, QuotaUnconfirmed: boxStatus.Quota.Unconfirmed,
+				Connection: t.connections[b.ID], LastSeen: t.lastSeen(b.ID)}
+			if known {
+				check := NewScrubResult(t.facts.Translator, boxStatus.Maintenance.Scrub, t.facts.Now)
+				box.Scrub = &check
+			}
+			house.IsLocal = house.IsLocal || b.ID == t.facts.Self
+			if len(house.Boxes) == 0 || isBetterConnection(box.Connection, house.Connection) {
+				house.Connection = box.Connection
+			}
+			house.Boxes = append(house.Boxes, box)
+		}
+		for _, s := range spaces {
+			if s.Name != "" && slices.Contains(s.Houses, h.Name) {
+				house.CompleteSpaces++
+			}
+		}
+		slices.SortFunc(house.Boxes, func(a, b Box) int { return collation.Compare(a.Name, b.Name) })
+		list = append(list, house)
+	}
+	slices.SortFunc(list, func(a, b House) int {
+		if a.IsLocal != b.IsLocal {
+			return map[bool]int{true: -1, false: 1}[a.IsLocal]
+		}
+		return collation.Compare(a.Name, b.Name)
+	})
+	return list
+}
+
+// isBetterConnection orders ways by how good they are; of two silent ones the later silence.
+func isBetterConnection(a, b Connection) bool {
+	order := []ConnectionKind{ConnLocal, ConnDirect, ConnRelayed, ConnHeartbeatOnly, ConnOffline}
+	if a.Kind == b.Kind {
+		return a.Since.After(b.Since)
+	}
+	return slices.Index(order, a.Kind) < slices.Index(order, b.Kind)
+}
+
+// buildSpaces tells of each space what the box that leads it knows.
+func (t *factIndex) buildSpaces() []Space {
+	t.lagging, t.hosting = map[ident.ShardID][]LaggingReplica{}, map[ident.ShardID]spaceHosting{}
+	var list []Space
+	for _, sf := range t.facts.Circle.Spaces {
+		s := Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, WantedCopies: sf.WantedCopies, Houses: []string{}}
+		t.fillHosting(&s, sf)
+		if sf.AlbumOwner != "" {
+			s.Title = t.facts.Translator.Translate("space.albums", "name", sf.AlbumOwner)
+		} else if sf.IsSite {
+			s.Title = t.facts.Translator.Translate("space.site", "name", sf.Name)
+		} else if s.Title == "" {
+			s.Title = defaultSpaceTitle(t.facts.Translator, stringOr(sf.OwnerName, sf.Name))
+		}
+		leader, known := t.leaderStatus(sf.ID)
+		s.Known = known
+		for _, m := range leader.Members {
+			t.addReplica(&s, m)
+		}
+		s.VotingHouses, s.PlannedVotingHouses = t.countVotingHouses(leader)
+		slices.SortFunc(s.Houses, collation.Compare)
+		t.fillEvictions(&s, sf)
+		for _, st := range t.facts.BoxStatuses {
+			for _, sh := range st.Shards {
+				if sh.Shard == sf.ID {
+					s.UnreplicatedWrites += sh.JournaledWrites
+					s.InFlightWrites += sh.PendingWrites - sh.JournaledWrites
+					s.Partitioned = s.Partitioned || sh.Partitioned && !known
+				}
+			}
+		}
+		t.lagging[sf.ID] = s.Lagging
+		s.Description = describeSpace(t.facts.Translator, s)
+		list = append(list, s)
+	}
+	return list
+}
+
+// addReplica adds one copy to what is known of a space.
+func (t *factIndex) addReplica(s *Space, m raftnode.MemberStatus) {
+	b, ok := t.boxes[m.Box]
+	if !ok {
+		return // it is about to be given up
+	}
+	house := t.houseName(b.House)
+	switch {
+	case m.Online && m.IsComplete():
+		s.CompleteCopies++
+		if !slices.Contains(s.Houses, house) {
+			s.Houses = append(s.Houses, house)
+		}
+	case m.Online:
+		s.Lagging = append(s.Lagging, LaggingReplica{Box: b.Name, House: house, EntriesBehind: m.EntriesBehind, LacksChunks: m.MissingChunks, Full: t.isOutOfSpace(m.Box, s.ID)})
+	default:
+		s.Lagging = append(s.Lagging, LaggingReplica{Box: b.Name, House: house, Offline: true})
+	}
+}
+
+// countVotingHouses counts the houses with a voter, and how many there are to be: each of
+// two, else an odd number of at most five.
+func (t *factIndex) countVotingHouses(leader raftnode.ShardStatus) (current, planned int) {
+	voting, all := map[ident.HouseID]bool{}, map[ident.HouseID]bool{}
+	for _, m := range leader.Members {
+		if h, ok := t.houseOf[m.Box]; ok {
+			all[h], voting[h] = true, voting[h] || m.Voter
+		}
+	}
+	for _, v := range voting {
+		if v {
+			current++
+		}
+	}
+	planned = len(all)
+	if planned > 2 {
+		planned = min(planned-1+planned%2, 5)
+	}
+	return current, planned
+}
+
+// leaderStatus finds the status of the box that leads the shard now.
+func (t *factIndex) leaderStatus(id ident.ShardID) (found raftnode.ShardStatus, ok bool) {
+	for _, st := range t.facts.BoxStatuses {
+		for _, sh := range st.Shards {
+			if sh.Shard == id && sh.IsLeader && (!ok || sh.Term > found.Term) {
+				found, ok = sh, true
+			}
+		}
+	}
+	return found, ok
+}
+
+// journaledWrites counts the writes to a space that boxes in reach acknowledged alone.
+func (t *factIndex) journaledWrites(id ident.ShardID) (n int) {
+	for _, st := range t.facts.BoxStatuses {
+		n += t.shardStatus(st.Box, id).JournaledWrites
+	}
+	return n
+}
+
+// offlineHouses are the names of the houses that are not in reach.
+func (t *factIndex) offlineHouses() (names []string) {
+	for _, h := range t.facts.Circle.Houses {
+		if !slices.ContainsFunc(t.facts.Circle.Boxes, func(b BoxFacts) bool {
+			return b.House == h.ID && t.connections[b.ID].Kind != ConnOffline
+		}) {
+			names = append(names, h.Name)
+		}
+	}
+	slices.SortFunc(names, collation.Compare)
+	return names
+}
+
+func timeFromMillis(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms)
+}

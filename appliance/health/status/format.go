@@ -1,0 +1,113 @@
+package status
+
+import (
+	"time"
+
+	"redhen/appliance/i18n"
+)
+
+// FormatRelativeTime tells a moment in English; see words.Words.
+func FormatRelativeTime(t, now time.Time) string { return i18n.English().FormatRelativeTime(t, now) }
+
+// FormatBytes tells an amount of room in English: "4.2 GB".
+func FormatBytes(n int64) string { return i18n.English().FormatBytes(n) }
+
+func describeConnection(tr *i18n.Translator, r Connection, now time.Time) string {
+	switch r.Kind {
+	case ConnLocal:
+		return tr.Translate("reached.here")
+	case ConnDirect:
+		return tr.Translate("reached.direct")
+	case ConnRelayed:
+		return tr.Translate("reached.through", "via", stringOr(r.Via, tr.Translate("another-house")))
+	case ConnHeartbeatOnly:
+		return tr.Translate("reached.heard")
+	}
+	if r.Since.IsZero() {
+		return tr.Translate("reached.not-since-start")
+	}
+	return tr.Translate("reached.not-since", "since", tr.FormatRelativeTime(r.Since, now))
+}
+
+func stringOr(s, fallback string) string {
+	if s == "" {
+		return fallback
+	}
+	return s
+}
+
+// defaultSpaceTitle names a space that has no title of its own.
+func defaultSpaceTitle(tr *i18n.Translator, name string) string {
+	if name == "" {
+		return tr.Translate("space.records")
+	}
+	return tr.Translate("space.files", "name", name)
+}
+
+// listSpaceTitles names several spaces; a long list is cut.
+func listSpaceTitles(tr *i18n.Translator, spaces []Space) string {
+	var titles []string
+	for _, s := range spaces {
+		titles = append(titles, s.Title)
+	}
+	return abbreviatedList(tr, titles, "space")
+}
+
+// abbreviatedList names three things at most, and counts the rest.
+func abbreviatedList(tr *i18n.Translator, names []string, noun string) string {
+	if names = uniqueNames(names); len(names) > 3 {
+		names = append(names[:2:2], tr.FormatCount(len(names)-2, noun))
+	}
+	return tr.JoinList(names)
+}
+
+// uniqueNames returns each name once: the albums of a person share theirs.
+func uniqueNames(names []string) (list []string) {
+	seen := map[string]bool{}
+	for _, name := range names {
+		if !seen[name] {
+			seen[name], list = true, append(list, name)
+		}
+	}
+	return list
+}
+
+func describeSpace(tr *i18n.Translator, s Space) string {
+	title := i18n.Capitalize(s.Title)
+	switch {
+	case s.Lost:
+		return tr.Translate("space.lost", "title", title)
+	case s.LastHouse != "" && !s.Known:
+		return tr.Translate("space.last", "title", title, "house", s.LastHouse)
+	case s.Partitioned:
+		return tr.Translate("space.apart", "title", title)
+	case !s.Known:
+		return tr.Translate("space.unknown", "title", title)
+	case len(s.Houses) == 0:
+		return tr.Translate("space.nowhere", "title", title)
+	}
+	text := tr.Translate("space.complete", "title", title, "n", len(s.Houses), "houses", tr.JoinList(s.Houses))
+	for _, l := range s.Lagging {
+		text += " " + describeLaggingReplica(tr, l)
+	}
+	if s.UnreplicatedWrites > 0 && s.FitsNoSecondHouse() {
+		text += " " + tr.Translate("kept.no-room", "n", s.UnreplicatedWrites)
+	} else if s.UnreplicatedWrites > 0 {
+		text += " " + tr.Translate("space.waiting", "n", s.UnreplicatedWrites)
+	}
+	return text
+}
+
+func describeLaggingReplica(tr *i18n.Translator, l LaggingReplica) string {
+	switch {
+	case l.Offline:
+		return tr.Translate("space.late.away", "house", l.House)
+	case l.Full:
+		return tr.Translate("space.late.full", "house", l.House)
+	case l.EntriesBehind == 0 && !l.LacksChunks:
+		return tr.Translate("space.late.unchecked", "house", l.House)
+	case l.EntriesBehind > 0:
+		return tr.Translate("space.late.behind", "house", l.House, "n", l.EntriesBehind)
+	}
+	return tr.Translate("space.late.bytes", "house", l.House)
+}

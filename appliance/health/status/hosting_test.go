@@ -1,0 +1,152 @@
+package status
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// factsRefusedBy is three houses, of which some have just refused ada.
+func factsRefusedBy(boxes ...int) Facts {
+	f := healthyFacts(3)
+	f.Circle.Spaces[1].OwnerID, f.Circle.Spaces[1].PlacedOn = "aa", []ident.BoxID{boxID(1), boxID(2), boxID(3)}
+	for _, n := range boxes {
+		f.Circle.Boxes[n-1].RefusedUsers = []ident.AccountID{"aa"}
+	}
+	return f
+}
+
+// withNoticeAge has so many days pass of all notices for ada.
+func withNoticeAge(f Facts, days int64) Facts {
+	for i := range f.Circle.Boxes {
+		f.Circle.Boxes[i].EvictionNotices = map[ident.AccountID]circlestate.EvictionNotice{"aa": {ElapsedHours: 24 * days}}
+	}
+	return f
+}
+
+// withFirstReplicas leaves ada's files at the first n houses.
+func withFirstReplicas(f Facts, n int) Facts {
+	f.Circle.Spaces[1].PlacedOn = f.Circle.Spaces[1].PlacedOn[:n]
+	f.BoxStatuses[0].Shards[1].Members = f.BoxStatuses[0].Shards[1].Members[:n]
+	return f
+}
+
+// withNoReachableReplica has ada's files at no box in reach.
+func withNoReachableReplica(f Facts, placed ...int) Facts {
+	f.Circle.Spaces[1].PlacedOn, f.Circle.Spaces[1].MayHaveLostReplica = nil, true
+	for _, n := range placed {
+		f.Circle.Spaces[1].PlacedOn = append(f.Circle.Spaces[1].PlacedOn, boxID(n))
+	}
+	for i := range f.BoxStatuses {
+		f.BoxStatuses[i].Shards = f.BoxStatuses[i].Shards[:1]
+	}
+	return f
+}
+
+// factsWithFullBoxes is three houses, of which some have no room for what they lack.
+func factsWithFullBoxes(boxes ...int) Facts {
+	f := factsRefusedBy()
+	f.FreeBytes = map[ident.BoxID]int64{}
+	for _, n := range boxes {
+		f.FreeBytes[boxID(n)], f.BoxStatuses[n-1].Shards[1].MissingChunks, f.BoxStatuses[0].Shards[1].Members[n-1].MissingChunks = 0, true, true
+	}
+	return f
+}
+
+func factsAllLackingChunks() Facts {
+	return factsWithLeaderChange(func(s *raftnode.ShardStatus) {
+		for i := range s.Members {
+			s.Members[i].MissingChunks = true
+		}
+	})
+}
+
+func hasFault(list []Fault, c FaultCode) bool {
+	return slices.ContainsFunc(list, func(f Fault) bool { return f.Code == c })
+}
+
+func TestHosting_CountsOnlyWillingHousesWithSpace(t *testing.T) {
+	leaving, waiting := factsRefusedBy(2), factsRefusedBy()
+	leaving.Circle.Boxes[2].Leaving = true
+	waiting.FreeBytes, waiting.BoxStatuses[0].Shards[1].JournaledWrites = factsWithFullBoxes(2, 3).FreeBytes, 1
+	for name, tc := range map[string]struct {
+		facts    Facts
+		safe     Verdict
+		code     FaultCode
+		wantText string
+	}{
+		"one refuses":             {withFirstReplicas(factsRefusedBy(3), 2), VerdictSafe, CodeReplicasRefused, "Hill Farm"},
+		"two have just refused":   {factsRefusedBy(2, 3), VerdictSafe, CodeEvictionPending, "only when every box of the circle is updated"},
+		"two have given notice":   {withNoticeAge(factsRefusedBy(2, 3), 60), VerdictSafe, CodeEvictionPending, "in 30 days"},
+		"all have given notice":   {withNoticeAge(factsRefusedBy(1, 2, 3), 0), VerdictUnsafe, CodeLastCopyEvictionPending, "30 days after their owner has read"},
+		"a notice is over":        {withNoticeAge(factsRefusedBy(2, 3), 90), VerdictSafe, CodeEvictionPending, "as soon as another house has everything"},
+		"two refused long ago":    {withFirstReplicas(factsRefusedBy(2, 3), 1), VerdictUnsafe, CodeLastCopy, "Hill Farm and Mill Lane"},
+		"all refuse":              {withFirstReplicas(factsRefusedBy(1, 2, 3), 1), VerdictUnsafe, CodeLastCopyEvictionPending, "only when every box of the circle is updated"},
+		"one refuses, one leaves": {withFirstReplicas(leaving, 1), VerdictUnsafe, CodeLastCopy, "Hill Farm is leaving"},
+		"the last is away":        {withNoReachableReplica(withOfflineBox(factsRefusedBy(1, 2), 3), 3), VerdictUnsafe, CodeLastCopy, "not in reach"},
+		"ticked again too late":   {withNoReachableReplica(withOfflineBox(factsRefusedBy(), 3), 1, 2, 3), VerdictUnsafe, CodeLastCopy, "not in reach"},
+		"the last is gone":        {withNoReachableReplica(healthyFacts(2), 3), VerdictUnsafe, CodeNoCopyLeft, "ada"},
+		"one is full":             {withEarlierFacts(factsWithFullBoxes(3), healthyFacts(3)), VerdictSafe, CodeNoSpaceForCopy, "Hill Farm"},
+		"two are full":            {factsWithFullBoxes(2, 3), VerdictUnsafe, CodeNoSpaceForSecondCopy, "Hill Farm and Mill Lane"},
+		"all are full":            {withEarlierFacts(factsWithFullBoxes(1, 2, 3), factsWithFullBoxes(1, 2, 3)), VerdictNotYetSafe, CodeNoSpaceForSecondCopy, "Oak Street"},
+		"a write finds no room":   {waiting, VerdictUnsafe, CodeNoSpaceForSecondCopy, "Hill Farm and Mill Lane"},
+	} {
+		r := BuildReport(tc.facts)
+		if visible := r.VisibleFaultsFor("ada", false); r.Safe != tc.safe || len(visible) != 1 || visible[0].Code != tc.code || !strings.Contains(visible[0].Description, tc.wantText) {
+			t.Errorf("%s: safe: %s; ada reads %+v", name, r.Safe, visible)
+		}
+		if !hasFault(r.VisibleFaultsFor("ben", true), tc.code) || hasFault(r.VisibleFaultsFor("eve", false), tc.code) {
+			t.Errorf("%s: keepers are to be told, and nobody whom it does not concern", name)
+		}
+		for _, wrong := range []FaultCode{CodeReplicasSyncing, CodeWritesUnreplicated, CodeReplicationUnknown, CodeDataMissing} {
+			if hasFault(r.Faults, wrong) {
+				t.Errorf("%s: %s is said", name, wrong)
+			}
+		}
+	}
+}
+
+func TestHosting_WarnsBeforeLeavingOneReplica(t *testing.T) {
+	if got := BuildReport(factsRefusedBy(3)).DescribeLeaveRisk(nil); !strings.Contains(got, "ada") || BuildReport(factsRefusedBy()).DescribeLeaveRisk(nil) != "" {
+		t.Errorf("before leaving: %q", got)
+	}
+	if b, _ := BuildReport(withNoticeAge(factsRefusedBy(1, 2), 0)).PreviewRemoval(nil, boxID(3)); !strings.Contains(b.DataLoss, "only house that is willing to keep the files of ada") {
+		t.Errorf("before the only willing one is said to be gone: %+v", b)
+	}
+	if b, _ := BuildReport(withNoReachableReplica(withOfflineBox(factsRefusedBy(1, 2), 3), 3)).PreviewRemoval(nil, boxID(3)); len(b.AtRisk) != 1 || !strings.Contains(b.DataLoss, "only copy") {
+		t.Errorf("before the last is said to be gone: %+v", b)
+	}
+}
+
+func TestEviction_AtLevelOneWaitsForUpdate(t *testing.T) {
+	f := withFirstReplicas(factsRefusedBy(1, 2, 3), 1)
+	f.Circle.Boxes[1].Outdated = true
+	r := BuildReport(f)
+	if visible := r.VisibleFaultsFor("ada", false); len(visible) != 1 || !strings.Contains(visible[0].Description, "the box at Mill Lane is updated") || !strings.Contains(visible[0].DataLoss, "the last copy stays") {
+		t.Errorf("ada reads %+v", visible)
+	}
+	if line := r.SummaryFor(nil, "ada", false); line.Safety != LevelCritical || !strings.Contains(line.Text, "one house only") {
+		t.Errorf("her line: %+v", line)
+	}
+}
+
+// Each house lacks something else, and gets it.
+func TestFaults_DataInTransitIsNotMissing(t *testing.T) {
+	moved, slow := factsAllLackingChunks(), withEarlierFacts(factsAllLackingChunks(), factsAllLackingChunks())
+	moved.BoxStatuses[1].ChunkBytes++
+	slow.Now = slow.Now.Add(-time.Hour + time.Minute)
+	slow.Started = testNoon.Add(-2 * time.Hour)
+	for i, f := range []Facts{factsAllLackingChunks(), withEarlierFacts(moved, factsAllLackingChunks()), slow} {
+		if r := BuildReport(f); hasFault(r.Faults, CodeDataMissing) || !hasFault(r.Faults, CodeReplicasSyncing) {
+			t.Errorf("%d: %+v", i, r.Faults)
+		}
+	}
+	if r := BuildReport(withEarlierFacts(withOfflineBox(factsAllLackingChunks(), 3), withOfflineBox(factsAllLackingChunks(), 3))); !hasFault(r.Faults, CodeDataMissing) || hasFault(r.Faults, CodeReplicasSyncing) || r.Safe == VerdictUnsafe {
+		t.Errorf("nothing comes while a house is away: %s, %+v", r.Safe, r.Faults)
+	}
+}

@@ -1,0 +1,31 @@
+package status
+
+import (
+	"slices"
+	"testing"
+
+	"redhen/provision/p2p"
+)
+
+// Rule: the recorder leaves three looks out, unless the node stirs or a friend is away.
+func TestIdlePeriod_Ends(t *testing.T) {
+	for why, want := range map[string]int{"by itself": maxIdleSkips, "a stir": 1, "a friend goes": 1, "a friend is away": 0} {
+		activity, links := make(chan struct{}), []p2p.Link{{Box: "friend", State: p2p.LinkRelayed}}
+		if why == "a friend is away" {
+			links[0].State = p2p.LinkDown
+		}
+		cfg := Config{Activity: func() <-chan struct{} { return activity }, Links: func() []p2p.Link { return slices.Clone(links) }}
+		got := 0
+		for l := startIdlePeriod(cfg); got < 10 && l.trySkipPoll(cfg); got++ {
+			switch why {
+			case "a stir":
+				close(activity)
+			case "a friend goes":
+				links[0].State = p2p.LinkDown
+			}
+		}
+		if got != want {
+			t.Errorf("%s: %d looks are left out, want %d", why, got, want)
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package status
+
+import (
+	"slices"
+	"testing"
+
+	"redhen/provision/pair"
+)
+
+// outdatedScenarios makes each fault about an older redhen happen.
+func outdatedScenarios() map[FaultCode]Facts {
+	box, here, back, joiner, gift := healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3), healthyFacts(3)
+	box.Circle.Boxes[1].FormatLevel, box.Circle.Boxes[1].Outdated = 1, true
+	here.Expulsion = &Expulsion{Since: testNoon, Box: "box 2", House: "Mill Lane", TooOld: true}
+	back.RejoinRequests = []RejoinRequest{{Box: "box 4", House: "Quay", Since: testNoon, TooOld: true}}
+	joiner.Tickets = []pair.IssuedTicket{{}, {OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastAttempt: testNoon}}}
+	gift.Tickets = []pair.IssuedTicket{{OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastAttempt: testNoon, Gift: true}}}
+	return map[FaultCode]Facts{CodeBoxOutdated: box, CodeSelfTooOldToRejoin: here, CodeRejoinerOutdated: back, CodeJoinerOutdated: joiner, CodeGiftOutdated: gift}
+}
+
+func TestFaults_BoxWithoutLevelIsOutdatedOnlyWhenOffline(t *testing.T) {
+	for want, f := range map[bool]Facts{false: healthyFacts(2), true: withOfflineBox(healthyFacts(2), 2)} {
+		f.Circle.Boxes[1].Outdated = true
+		if got := slices.ContainsFunc(BuildReport(f).Faults, func(f Fault) bool { return f.Code == CodeBoxOutdated }); got != want {
+			t.Errorf("away %t: called old %t", want, got)
+		}
+	}
+}

@@ -1,0 +1,251 @@
+package status
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/i18n"
+	"redhen/appliance/media/filetype"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+)
+
+// buildReplication gathers the facts of the calm line for one space.
+func (t *factIndex) buildReplication(sp Space, houses []House, history History) Replication {
+	f := t.facts
+	k := Replication{Now: f.Now, WantedCopies: sp.WantedCopies, LastHouse: sp.LastHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.Disk.Total > 0 && f.Disk.Free < DiskFullBytes}
+	k.FullHouses, k.FullHouseKeepers = sp.FullHouses, t.listKeepers(sp.FullHouses...)
+	k.LastEviction, k.StayingHouses, k.AllEvicted = sp.LastEviction(), sp.StayingHouses, sp.AllEvicted
+	members := t.members(sp.ID)
+	for _, h := range f.Circle.Houses {
+		if replica, ok := t.houseReplica(sp.ID, h, members, houses, history); ok {
+			replica.Gone = slices.Contains(sp.FullHouses, h.Name) || slices.ContainsFunc(sp.Lagging, func(l LaggingReplica) bool { return l.Full && l.House == h.Name })
+			k.Houses = append(k.Houses, replica)
+		}
+	}
+	if k.SingleHouse && len(k.Houses) == 1 && k.Houses[0].LastComplete.IsZero() {
+		k.Houses[0].LastComplete = f.Now // where else could it be
+	}
+	for key, c := range history.replicas { // in houses that left the circle, or keep it no more
+		gone := func(h HouseReplica) bool { return h.House == t.houseName(c.House) }
+		if key.Shard == sp.ID && !slices.ContainsFunc(k.Houses, gone) {
+			k.Houses = append(k.Houses, HouseReplica{House: t.houseName(c.House), LastComplete: timeFromMillis(c.LastComplete), Gone: true})
+		}
+	}
+	k.JustStarted = !k.SingleHouse && f.Now.Sub(f.Started) < startupGracePeriod && !slices.ContainsFunc(t.statuses[f.Self].Boxes, func(b raftnode.BoxStatus) bool { return b.LastSeen != 0 })
+	for _, b := range f.Circle.Boxes {
+		k.UnreplicatedWrites += history.unreplicated[shardBoxKey{sp.ID, b.ID}]
+	}
+	if since, leaderless := history.leaderlessSince[sp.ID]; leaderless && !k.SingleHouse {
+		k.Unconfirmed = sp.Partitioned || f.Now.Sub(timeFromMillis(since)).Abs() >= backupGracePeriod
+	}
+	if history.stalls[sp.ID].isDataLost(f.Now) {
+		k.LostFiles = UnknownCount
+	}
+	if paths, counted := f.LostFiles[sp.ID]; counted { // an old version is no file
+		k.LostFiles, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
+	}
+	here := t.shardStatus(f.Self, sp.ID)
+	k.CatalogDamaged = isLossRecord(here.QuarantinedFile) || len(f.Circle.Boxes) == 1 && isStateDamagedError(here.FailureReason)
+	return k
+}
+
+func isNotImage(path string) bool {
+	k, _ := filetype.FromName(path)
+	return k.Category != filetype.Image
+}
+
+// countLeaderlessSpace counts a space that nobody leads just now at the houses in reach that still have all of it.
+func countLeaderlessSpace(houses []House, sp Space, k Replication) {
+	if sp.Known || sp.Name == "" {
+		return
+	}
+	for i, house := range houses {
+		has := func(h HouseReplica) bool { return h.House == house.Name && h.countsAsBackup(k.Now) }
+		if slices.ContainsFunc(k.Houses, has) {
+			houses[i].CompleteSpaces++
+		}
+	}
+}
+
+// members are the copies of a space, by the box that leads it or else by one that knew of it last.
+func (t *factIndex) members(id ident.ShardID) []raftnode.MemberStatus {
+	last, _ := t.leaderStatus(id)
+	for _, st := range t.facts.BoxStatuses {
+		for _, sh := range st.Shards {
+			if sh.Shard == id && len(sh.Members) > 0 && (len(last.Members) == 0 || !last.IsLeader && sh.Term > last.Term) {
+				last = sh
+			}
+		}
+	}
+	return last.Members
+}
+
+// houseReplica tells how a house keeps a space, false when it has no copy.
+func (t *factIndex) houseReplica(id ident.ShardID, h HouseFacts, members []raftnode.MemberStatus, houses []House, history History) (k HouseReplica, ok bool) {
+	k.House = h.Name
+	reachable := false
+	for _, m := range members {
+		if t.houseOf[m.Box] != h.ID {
+			continue
+		}
+		ok = true
+		if r := t.connections[m.Box]; r.Kind != ConnOffline {
+			reachable = true
+		} else if r.Since.After(k.OfflineSince) {
+			k.OfflineSince = r.Since
+		}
+		if lastComplete := timeFromMillis(history.replicas[replicaKey{id, m.Replica}].LastComplete); lastComplete.After(k.LastComplete) && !t.isKnownIncomplete(id, m.Box) {
+			k.LastComplete = lastComplete
+		}
+		if k.LastComplete.IsZero() {
+			k.PercentDone, k.TimeLeft = t.syncProgress(m.Box, history)
+		}
+	}
+	for _, house := range houses {
+		if house.Name != h.Name {
+			continue
+		}
+		k.IsLocal = house.IsLocal
+		switch {
+		case reachable:
+			k.OfflineSince = time.Time{}
+		case house.Connection.Kind == ConnOffline || k.OfflineSince.IsZero(): // else another box of the house answers
+			k.OfflineSince = t.offlineSince(house)
+		}
+	}
+	return k, ok
+}
+
+// offlineSinceFromLog is when a silent house went away, as far as anybody noted it.
+func (t *factIndex) offlineSince(h House) time.Time {
+	since := h.Connection.Since
+	if noted, known := t.facts.Circle.OfflineSince[h.Name]; known && (since.IsZero() || noted.Before(since)) {
+		since = noted
+	}
+	if since.IsZero() {
+		return t.facts.Started
+	}
+	return since
+}
+
+// syncProgress estimates how much a box has of all that it is to have: as much as the fullest box
+// with as many spaces. Zero: nobody can say.
+func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int, left time.Duration) {
+	own, ok := t.statuses[box]
+	if !ok {
+		return 0, 0
+	}
+	most := int64(0)
+	for _, st := range t.statuses {
+		if len(st.Shards) == len(own.Shards) && !lacksChunks(st) {
+			most = max(most, st.ChunkBytes)
+		}
+	}
+	if own.ChunkBytes >= most || most < 100<<20 { // it takes no time worth telling
+		return 0, 0
+	}
+	percent = int(100 * own.ChunkBytes / most)
+	start := history.syncStarts[box]
+	if elapsed, received := t.facts.Now.Sub(timeFromMillis(start.since)), own.ChunkBytes-start.bytes; elapsed > time.Minute && received > 0 {
+		left = time.Duration(float64(elapsed) * float64(most-own.ChunkBytes) / float64(received))
+	}
+	return percent, left
+}
+
+// maxUnreplicatedNames is how many names of files the line shows.
+const maxUnreplicatedNames = 3
+
+// spaceReplication is a Kept with what people call those whose files it is about.
+type spaceReplication struct {
+	Replication
+	name, ownerName   string
+	lostPaths         []string // paths, for their owner alone
+	unreplicatedNames []string // names of the files that only this box has, for their owner alone
+}
+
+// SummaryFor is the calm line about the files in the space of a name, for whoever they belong to.
+// keeper: that person keeps a box. Who has no space reads how everybody's are kept.
+func (r Report) SummaryFor(tr *i18n.Translator, name string, keeper bool) Summary {
+	if r.HasDeparted() {
+		return Summary{Safety: LevelUncertain, Text: tr.Translate("out.calm")}
+	}
+	if c, ok := r.splitOffSummary(tr, name); ok {
+		return c
+	}
+	for _, k := range r.replication {
+		if k.name == name && name != "" {
+			k.ReaderIsKeeper = keeper
+			c := k.Summarize(tr, tr.Translate("calm.mine"))
+			if len(k.lostPaths) > 0 {
+				c.Note = describePaths(tr, k.lostPaths)
+			} else if shown := min(len(k.unreplicatedNames), maxUnreplicatedNames); shown > 0 && !k.SingleHouse {
+				c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("calm.unsent.names", "names", tr.FormatFileNames(k.unreplicatedNames[:shown], len(k.unreplicatedNames)-shown)))
+			}
+			return c
+		}
+	}
+	return r.overallSummary(tr, keeper)
+}
+
+// WasEverReplicated reports whether two houses have had everything in the space of a name, whatever became of them since.
+func (r Report) WasEverReplicated(name string) bool {
+	return slices.ContainsFunc(r.replication, func(k spaceReplication) bool {
+		s := k.groupHouses()
+		return k.name == name && len(s.complete)+len(s.formerlyComplete) > 1
+	})
+}
+
+// LostFilePaths returns the paths of the lost files in the space of a name, for those who may read it.
+func (r Report) LostFilePaths(name string) []string {
+	if i := slices.IndexFunc(r.replication, func(k spaceReplication) bool { return k.name == name }); i >= 0 {
+		return r.replication[i].lostPaths
+	}
+	return nil
+}
+
+// overallSummary is the calm line about everybody's files: that about whoever's are kept worst.
+func (r Report) overallSummary(tr *i18n.Translator, keeper bool) Summary {
+	subject, worst, worstIndex := tr.Translate("calm.everything"), Summary{}, -1
+	lost, unreplicated := 0, 0
+	for _, k := range r.replication {
+		lost, unreplicated = lost+len(k.lostPaths), unreplicated+k.UnreplicatedWrites
+	}
+	if lost > 0 {
+		return Replication{LostFiles: lost}.Summarize(tr, subject)
+	}
+	var lines []Summary
+	for i, k := range r.replication {
+		k.ReaderIsKeeper, k.UnreplicatedWrites = keeper, unreplicated
+		line := k.Summarize(tr, subject)
+		if lines = append(lines, line); worstIndex < 0 || line.isWorseThan(worst) {
+			worst, worstIndex = line, i
+		}
+	}
+	if worstIndex < 0 {
+		return Replication{}.Summarize(tr, subject)
+	}
+	var owners []string
+	for i, line := range lines {
+		if line.Text == worst.Text {
+			owners = append(owners, r.replication[i].ownerName)
+			if worst.Note == "" {
+				worst.Note, worst.Action = line.Note, line.Action
+			}
+		}
+	}
+	if worst.Safety != LevelSafe && len(owners) < len(lines) {
+		worst.Text = r.replication[worstIndex].Summarize(tr, tr.Translate("calm.of", "names", abbreviatedList(tr, owners, "person"))).Text
+	}
+	return worst
+}
+
+// isWorseThan orders lines: less safe, or in fewer houses.
+func (c Summary) isWorseThan(b Summary) bool {
+	order := []SafetyLevel{LevelCritical, LevelUncertain, LevelSafe}
+	if c.Safety != b.Safety {
+		return slices.Index(order, c.Safety) < slices.Index(order, b.Safety)
+	}
+	return c.completeHouses < b.completeHouses
+}

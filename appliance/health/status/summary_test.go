@@ -1,0 +1,94 @@
+package status
+
+import (
+	"testing"
+	"time"
+)
+
+// The houses of the table: each line is one fact about a house.
+func localReplica(age time.Duration) HouseReplica {
+	return HouseReplica{House: "Mill Lane", IsLocal: true, LastComplete: testNoon.Add(-age)}
+}
+
+func remoteReplica(house string, age time.Duration) HouseReplica {
+	return HouseReplica{House: house, LastComplete: testNoon.Add(-age)}
+}
+
+func offlineReplica(house string, since time.Duration) HouseReplica {
+	return HouseReplica{House: house, LastComplete: testNoon.Add(-since), OfflineSince: testNoon.Add(-since)}
+}
+
+func removedReplica(house string) HouseReplica {
+	return HouseReplica{House: house, LastComplete: testNoon.Add(-time.Hour), Gone: true}
+}
+
+const day = 24 * time.Hour
+
+// TestSummary_AllCases: the whole rule for "is everything safe?", row by row.
+func TestSummary_AllCases(t *testing.T) {
+	replication := func(houses ...HouseReplica) Replication {
+		return Replication{Now: testNoon, WantedCopies: 3, Houses: houses, ReaderIsKeeper: true}
+	}
+	with := func(k Replication, change func(*Replication)) Replication { change(&k); return k }
+	two, three := replication(localReplica(0), remoteReplica("Oak Street", 0)), replication(localReplica(0), remoteReplica("Oak Street", 0), remoteReplica("Elm Road", 0))
+	for _, tc := range []struct {
+		name string
+		k    Replication
+		want Summary
+	}{
+		{"a loss", with(three, func(k *Replication) { k.LostFiles = 3 }), Summary{LevelCritical, "3 files are lost.", "", ActionShowLostFiles, 3}},
+		{"a loss of photos", with(three, func(k *Replication) { k.LostFiles, k.OnlyPhotosLost = 3, true }), Summary{LevelCritical, "3 photos are lost.", "", ActionShowLostFiles, 3}},
+		{"a loss that nobody counted", with(three, func(k *Replication) { k.LostFiles = UnknownCount }), Summary{LevelCritical, "Some files are lost.", "", ActionShowLostFiles, 3}},
+		{"just started, heard none", with(replication(localReplica(0), offlineReplica("Oak Street", 5*time.Hour), offlineReplica("Elm Road", 2*time.Hour)), func(k *Replication) { k.JustStarted = true }),
+			Summary{LevelUncertain, "All yours was in 2 houses at 10:00.", "Oak Street and Elm Road have been offline since 07:00. Newer changes may be missing here.", "", 1}},
+		{"the last of two, the other burnt", replication(localReplica(0), removedReplica("Oak Street")), Summary{LevelCritical, "All yours is in one house only: Mill Lane.", "", ActionRescueLastCopy, 1}},
+		{"the last of two, the other away for a week", replication(localReplica(0), offlineReplica("Oak Street", 7*day)), Summary{LevelCritical, "All yours is in one house only: Mill Lane.", "", ActionRescueLastCopy, 1}},
+		{"the last of three, one burnt and one away since yesterday", replication(localReplica(0), removedReplica("Elm Road"), offlineReplica("Oak Street", 25*time.Hour)),
+			Summary{LevelUncertain, "Only one copy can be reached right now, here.", "Oak Street has been offline since yesterday 11:00. Ask its keeper to look.", "", 1}},
+		{"the other is away for two days", replication(localReplica(0), offlineReplica("Elm Road", 2*day)),
+			Summary{LevelUncertain, "Only one copy can be reached right now, here.", "Elm Road has been offline since Tuesday 12:00. Ask its keeper to look.", "", 1}},
+		{"a second house is being filled", replication(localReplica(0), HouseReplica{House: "Oak Street", PercentDone: 40, TimeLeft: 3 * day}),
+			Summary{LevelUncertain, "All yours is here, and on its way to Oak Street.", "40 % of it is there; the rest takes about 3 days.", "", 1}},
+		{"the same, seen from the second", replication(remoteReplica("Oak Street", 0), HouseReplica{House: "Mill Lane", IsLocal: true}),
+			Summary{LevelUncertain, "All yours is at Oak Street, and on its way to Mill Lane.", "", "", 1}},
+		{"the second went away before it had everything", replication(localReplica(0), HouseReplica{House: "Oak Street", OfflineSince: testNoon.Add(-time.Hour)}),
+			Summary{LevelUncertain, "All yours is here, and on its way to Oak Street.", "Oak Street has been offline since 11:00.", "", 1}},
+		{"never more than one", with(replication(localReplica(0)), func(k *Replication) { k.SingleHouse = true }),
+			Summary{LevelUncertain, "All yours is here. A friend’s house makes it safe.", "", ActionInvite, 1}},
+		{"never more than one, for somebody without a box", with(replication(localReplica(0)), func(k *Replication) { k.SingleHouse, k.ReaderIsKeeper = true, false }),
+			Summary{LevelUncertain, "All yours is here.", "", "", 1}},
+		{"one copy is all that was wanted", with(replication(localReplica(0), removedReplica("Oak Street")), func(k *Replication) { k.WantedCopies = 1 }), Summary{LevelUncertain, "All yours is here.", "", "", 1}},
+		{"changes that one house acknowledged alone", with(two, func(k *Replication) { k.UnreplicatedWrites = 100 }),
+			Summary{LevelUncertain, "100 changes are in one house only. The rest is backed up in 2 houses.", "", "", 2}},
+		{"the same while the other house is offline", with(replication(localReplica(0), offlineReplica("Elm Road", time.Minute)), func(k *Replication) { k.UnreplicatedWrites, k.Unconfirmed = 1, true }),
+			Summary{LevelUncertain, "Only one copy can be reached right now, here.", "Elm Road has been offline since 11:59. One change is not backed up yet.", "", 1}},
+		{"two of five answer and nobody leads", with(replication(localReplica(0), remoteReplica("Oak Street", 0), offlineReplica("Elm Road", time.Minute)), func(k *Replication) { k.Unconfirmed = true }),
+			Summary{LevelUncertain, "The backup cannot be checked right now.", "Elm Road has been offline since 11:59.", "", 2}},
+		{"a house answers but trails", replication(localReplica(0), remoteReplica("Oak Street", 0), remoteReplica("Elm Road", backupGracePeriod)),
+			Summary{LevelSafe, "Backed up in 2 houses.", "A third house is being filled.", "", 2}},
+		{"each house lacks what the other took", replication(localReplica(time.Minute), remoteReplica("Oak Street", time.Minute)),
+			Summary{LevelUncertain, "New files are still being copied between the houses.", "", "", 0}},
+		{"two houses", two, Summary{LevelSafe, "Backed up in 2 houses.", "", "", 2}},
+		{"three houses", three, Summary{LevelSafe, "Backed up in 3 houses.", "", "", 3}},
+		{"nobody knows", replication(), Summary{LevelUncertain, "The backup cannot be checked right now.", "", "", 0}},
+
+		{"full", with(three, func(k *Replication) { k.LocalDiskFull = true }), Summary{LevelSafe, "Backed up in 3 houses.", "This house is full.", ActionFreeSpace, 3}},
+		{"full, and just started", with(replication(), func(k *Replication) { k.LocalDiskFull = true }), Summary{LevelUncertain, "The backup cannot be checked right now.", "This house is full.", ActionFreeSpace, 0}},
+		{"full, and the only house", with(replication(localReplica(0)), func(k *Replication) { k.LocalDiskFull, k.SingleHouse = true, true }),
+			Summary{LevelUncertain, "All yours is here. A friend’s house makes it safe.", "This house is full.", ActionFreeSpace, 1}},
+		{"away for days, two are left", replication(localReplica(0), remoteReplica("Oak Street", 0), offlineReplica("Elm Road", 2*day)),
+			Summary{LevelSafe, "Backed up in 2 houses.", "Elm Road has been offline since Tuesday 12:00. Ask its keeper to look.", "", 2}},
+		{"one of three is offline for seconds", replication(localReplica(0), remoteReplica("Oak Street", 0), offlineReplica("Elm Road", 5*time.Second)),
+			Summary{LevelSafe, "Backed up in 2 houses.", "Elm Road has been offline since 11:59.", "", 2}},
+		{"two of three are offline for seconds", replication(localReplica(0), offlineReplica("Oak Street", 5*time.Second), offlineReplica("Elm Road", 5*time.Second)),
+			Summary{LevelUncertain, "Only one copy can be reached right now, here.", "Oak Street and Elm Road have been offline since 11:59.", "", 1}},
+		{"a third is being filled", replication(localReplica(0), remoteReplica("Elm Road", 0), HouseReplica{House: "Oak Street"}),
+			Summary{LevelSafe, "Backed up in 2 houses.", "A third house is being filled.", "", 2}},
+		{"a fourth is being filled", with(replication(localReplica(0), remoteReplica("Elm Road", 0), remoteReplica("Ash Hill", 0), HouseReplica{House: "Oak Street"}), func(k *Replication) { k.WantedCopies = 4 }),
+			Summary{LevelSafe, "Backed up in 3 houses.", "One more house is being filled.", "", 3}},
+	} {
+		if got := tc.k.Summarize(nil, "all yours"); got != tc.want {
+			t.Errorf("%s:\n got %+v\nwant %+v", tc.name, got, tc.want)
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package status
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// eventTakeoverGap is the event that says from when writes may be missing after a takeover. It has "since".
+const eventTakeoverGap = "takeover-gap"
+
+// upToDateUntil returns the last time at which this house is known to have had everything that the
+// other houses had. It is zero if that is not known.
+func (r Report) upToDateUntil() (until time.Time) {
+	for _, k := range r.replication {
+		i := slices.IndexFunc(k.Houses, func(h HouseReplica) bool { return h.IsLocal })
+		others := latestRemoteComplete(k.Houses)
+		if i < 0 || others.IsZero() {
+			continue
+		}
+		for _, t := range []time.Time{k.Houses[i].LastComplete, others} {
+			if !t.IsZero() && (until.IsZero() || t.Before(until)) {
+				until = t
+			}
+		}
+	}
+	return until
+}
+
+// DescribeTakeoverGap says from when writes may be missing if this house goes on without the offline ones.
+func (r Report) DescribeTakeoverGap(tr *i18n.Translator) string {
+	until := r.upToDateUntil()
+	if until.IsZero() {
+		return tr.Translate("brief.gap.unknown")
+	}
+	return tr.Translate("brief.gap", "since", tr.FormatRelativeTime(until, r.Time))
+}
+
+// takeoverGapEvent returns the event that follows a recent takeover, unless the log has it already.
+func takeoverGapEvent(r Report, eventLog []circlestate.Event) (circlestate.Event, bool) {
+	last, until := newestEvent(eventLog, "", eventTakeover, eventTakeoverGap), r.upToDateUntil()
+	if last == nil || last.Type == eventTakeoverGap || until.IsZero() || until.UnixMilli() > last.Time || r.Time.Sub(timeFromMillis(last.Time)) > takeoverWindow {
+		return circlestate.Event{}, false
+	}
+	return newEvent(eventTakeoverGap, strconv.FormatInt(last.Time, 10), "since", strconv.FormatInt(until.UnixMilli(), 10)), true
+}

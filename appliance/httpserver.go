@@ -1,0 +1,338 @@
+package appliance
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/account"
+	"redhen/appliance/account/cookie"
+	"redhen/appliance/account/langpref"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/dav"
+	"redhen/appliance/frontend/drain"
+	"redhen/appliance/frontend/web"
+	"redhen/appliance/frontend/web/passkey"
+	"redhen/appliance/frontend/web/user/sitesui"
+	"redhen/appliance/i18n"
+	"redhen/appliance/public/ingress"
+	"redhen/appliance/system/firstboot"
+	"redhen/board/panel"
+	"redhen/images/layout"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/lan"
+	"redhen/provision/p2p/localname"
+)
+
+// Timeouts of the doors. There is none for a whole body: an upload from a slow line
+// may take a day.
+const (
+	readHeaderTimeout   = 15 * time.Second
+	httpIdleTimeout     = 2 * time.Minute
+	maxHeaderBytes      = 64 << 10
+	shutdownGracePeriod = 5 * time.Second // what is under way may end so long after the stop
+
+	// openClaimDuration is how long after its start a fresh box whose code nobody is known to have
+	// may be claimed from its own network without it.
+	openClaimDuration = 15 * time.Minute
+)
+
+// openFrontends opens the socket and makes the pages; nothing answers before serveFrontends.
+func (a *Appliance) openFrontends() (err error) {
+	a.claimCode = newClaimCode()
+	a.hasDisplay = a.cfg.Panel.Screen != nil && panel.IsDisplayConnected(a.cfg.MachineFS)
+	if a.socketListener, err = a.cfg.ListenSocket(a.cfg.Dir); err != nil {
+		return fmt.Errorf("open %s: %w", api.SocketName, err)
+	}
+	a.languagePrefs = langpref.New(a.spaceProvider(), time.Now)
+	a.alerter = a.newAlerter()
+	a.openSharedServices()
+	a.nextcloudHandler = a.newNextcloudHandler()
+	if a.cfg.HTTPAddr == "" {
+		return nil
+	}
+	cfg := web.Config{
+		Organizer: a.shared.organizer, Photos: a.shared.photos, Thumbnails: a.shared.thumbnails, Uploads: a.shared.uploads,
+		Box: a.id, Circle: a.circle, Inviter: a.circle.Inviter(), Sessions: a.accounts, Status: a.statusMonitor, Evictions: a.node,
+		Spaces: a.spaceProvider(), Trash: a.trash(), Albums: new(a.Albums()), LanguagePrefs: a.languagePrefs, ClaimGuard: web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
+		CodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(a.isValidClaimCode), FirstBoot: a.firstBoot, HostNames: a.allowedHostNames, Now: a.localTime, MonotonicNow: time.Now, Logger: a.log,
+		NearbyBoxes: func() []ident.BoxID { return lanPeers(a.host.Links(), lan.CurrentInterfaces()) }, Rejoins: a.rejoiner, Maintenance: a.maintenanceConfig(), PublicDomain: a, RequiredImageText: a.requiredReleaseHint, Alerts: a.alerter,
+		CircleSplits: a.splitManager, Handover: a.handover,
+	}
+	if a.keyless {
+		cfg.ReadOnlyReason = a.DegradedReason
+	} else {
+		cfg.PhotoImport = a.openImporter()
+		cfg.ShareLinks = a.newGuestConfig()
+		a.shareLinks = cfg.ShareLinks.Links
+		cfg.CircleMerge = a.mergeCoordinator
+	}
+	if a.dataDisks != nil {
+		cfg.DiskAdopter = a.dataDisks
+	}
+	if a.wifiControl != nil {
+		cfg.Wifi = a.wifiControl
+	}
+	if a.cfg.EnableLAN {
+		cfg.FreeDomain = a.public.domain
+		cfg.UnclaimedBoxes = (&unclaimedBoxFinder{queryMDNS: localname.Lookup, now: time.Now}).list
+	}
+	a.siteGate = a.newSiteGate()
+	cfg.SiteAccess = a.siteGate
+	cfg.Sites = sitesui.Config{Sites: new(a.Sites()), Hosts: a.SiteHostnames(), Thumbnailer: a.shared.thumbnails}
+	a.webServer, err = web.New(cfg)
+	if err != nil {
+		return fmt.Errorf("open the pages: %w", err)
+	}
+	return nil
+}
+
+// maintenanceConfig is what people do for the circle and this box.
+func (a *Appliance) maintenanceConfig() web.MaintenanceConfig {
+	c := web.MaintenanceConfig{Drills: a.drills, Scrubber: a.node, PublicDHT: a, FactoryReset: a, RecordRestore: a.restoreDetector.MarkRestored}
+	if a.updater != nil {
+		c.Updates = a.updater
+	}
+	if a.dataDisks != nil {
+		c.Disks = a.dataDisks
+	}
+	if b := a.cardWriter(); b != nil {
+		c.CardWriter = b
+	}
+	return c
+}
+
+// isValidClaimCode reports whether a code proves that the box is somebody's: of a gift that on the
+// paper alone, else the one that the box shows.
+func (a *Appliance) isValidClaimCode(code string) bool {
+	if a.firstBoot.IsGift() {
+		return a.firstBoot.MatchesClaimCode(code)
+	}
+	return subtle.ConstantTimeCompare([]byte(code), []byte(a.claimCode)) == 1
+}
+
+// codelessClaimWindow is how long after the start a fresh box may be claimed without its code.
+//
+// The code keeps a neighbour out who is faster than whoever the box is for, so it is asked for
+// where they are known to have it: on paper, or on a display. It must not be asked for where
+// it stands on a screen that nobody has: a person with a box, a router and a phone could then
+// never claim it. So a screen counts only with a display that is known to be connected (see
+// panel.IsDisplayConnected); where that cannot be known, these minutes stay, and begin again whenever the
+// box is plugged in.
+func (a *Appliance) codelessClaimWindow() time.Duration {
+	if a.firstBoot.IsGift() || a.hasDisplay {
+		return 0
+	}
+	return openClaimDuration
+}
+
+// newClaimCode draws what somebody from elsewhere must know to claim a fresh box.
+func newClaimCode() string {
+	var b [8]byte
+	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
+	return fmt.Sprintf("%08d", binary.BigEndian.Uint64(b[:])%100_000_000)
+}
+
+// serveFrontends serves people and programs until ctx ends, then lets what is under way end.
+func (a *Appliance) serveFrontends(ctx context.Context) error {
+	group, ctx := errgroup.WithContext(ctx)
+	serve := func(l net.Listener, h http.Handler) {
+		group.Go(func() error { return a.serveListener(ctx, l, h) })
+	}
+	serve(a.socketListener, a.gateLocalAPI(a.localAPIHandler()))
+	if a.httpListener != nil {
+		serve(a.httpListener, a.wifiControl.withCaptivePortal(a.newNetworkHandler(ctx), a.mayHaveKeeper))
+		tlsListener, handler := tls.NewListener(a.public.localListener, a.public.certs.TLSConfig()), a.newNetworkHandler(ctx)
+		group.Go(func() error { return a.serveWithHeaderLimit(ctx, tlsListener, handler, cookie.MaxHeaderBytes) })
+		group.Go(func() error { return a.webServer.Run(ctx) })
+	}
+	if a.shareLinks != nil {
+		group.Go(func() error { return a.shareLinks.Run(ctx) })
+	}
+	if a.importJobs != nil {
+		group.Go(func() error { return a.importJobs.Run(ctx) })
+	}
+	return group.Wait()
+}
+
+func (a *Appliance) serveListener(ctx context.Context, l net.Listener, h http.Handler) error {
+	return a.serveWithHeaderLimit(ctx, l, h, maxHeaderBytes)
+}
+
+// serveWithHeaderLimit is serveListener for requests whose headers have up to so many bytes.
+func (a *Appliance) serveWithHeaderLimit(ctx context.Context, l net.Listener, h http.Handler, headerLimit int) error {
+	requestCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel() // requests that outlive shutdownGracePeriod are broken off
+	srv := &http.Server{
+		Handler:           drain.Handler(a.memoryBudget.Handler(h)),
+		ReadHeaderTimeout: readHeaderTimeout,
+		IdleTimeout:       httpIdleTimeout,
+		MaxHeaderBytes:    headerLimit,
+		BaseContext:       func(net.Listener) context.Context { return requestCtx },
+		ConnContext:       withRemoteAddr,
+		ErrorLog:          slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),
+	}
+	failed := make(chan error, 1)
+	go func() { failed <- srv.Serve(l) }() // ends with Shutdown or Close
+	select {
+	case err := <-failed:
+		return fmt.Errorf("serve %s: %w", l.Addr(), err)
+	case <-ctx.Done():
+	}
+	shutdownCtx, cancelShutdown := context.WithTimeout(requestCtx, shutdownGracePeriod)
+	defer cancelShutdown()
+	if err := srv.Shutdown(shutdownCtx); err != nil {
+		cancel()
+		srv.Close() // its error is that of a listener closed already
+	}
+	if err := <-failed; !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("serve %s: %w", l.Addr(), err)
+	}
+	return nil
+}
+
+// withRemoteAddr notes where a request comes from, for the slowing of guesses.
+func withRemoteAddr(ctx context.Context, c net.Conn) context.Context {
+	if ingress.IsForwarded(c) {
+		ctx = account.WithForwarded(ctx)
+	}
+	if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
+		return account.WithSourceAddr(ctx, from.Addr().Unmap())
+	}
+	return ctx
+}
+
+// cancelRequestsOnDone has requests end with ctx, too.
+func cancelRequestsOnDone(ctx context.Context, h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requestCtx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		defer context.AfterFunc(ctx, cancel)()
+		h.ServeHTTP(w, r.WithContext(requestCtx))
+	})
+}
+
+// newNetworkHandler are what everybody in the house, and later in the world, may knock at.
+func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
+	mux := http.NewServeMux()
+	davHandler := dav.NewHandler(dav.Config{
+		Auth:   dav.NewPasswordAuthenticator(a.accounts, account.DigestRealm, nil),
+		Spaces: a.spaceProvider(), Albums: a.Albums(), Sites: a.Sites(), LanguagePrefs: a.languagePrefs, Logger: a.log,
+	})
+	mux.Handle("/dav", davHandler)
+	mux.Handle("/dav/", davHandler)
+	a.registerKeeperRoutes(mux)
+	if keys, err := passkey.New(a.passkeyConfig()); err != nil {
+		a.log.Error("passkeys", "err", err)
+	} else {
+		mux.Handle("/passkey", keys)
+		mux.Handle("/passkey/", keys)
+	}
+	mux.HandleFunc("GET /healthz", a.handleHealthz)
+	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // they would hold up the end
+	mux.Handle("/", a.webServer)
+	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.newHostRouter(a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, mux))))))
+}
+
+// routeDAVDiscovery leads programs that look for a folder to the door that has them, wherever
+// they begin: Windows asks at the top of the server before it connects one below.
+func routeDAVDiscovery(davHandler, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodOptions || r.Method == "PROPFIND" {
+			davHandler.ServeHTTP(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// handleHealthz answers once everything that the doors ask for was ready to take a turn; a box
+// of which a part hangs is silent, and whoever watches it starts it again.
+func (a *Appliance) handleHealthz(w http.ResponseWriter, r *http.Request) {
+	if _, err := a.node.Status(r.Context()); err != nil {
+		return // nobody waits any more
+	}
+	io.WriteString(w, "ok\n")
+}
+
+// logReplayTimeout bounds how long the doors wait for a box that has just started.
+const logReplayTimeout = 10 * time.Second
+
+// delayUntilLogApplied has requests that come right after a start wait until the box knows again whom
+// it knew: to be told that a password is wrong, because of a power cut, is no answer.
+// A box whose friends are away answers with what it knows.
+func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) http.Handler {
+	replayCtx, cancel := context.WithTimeout(ctx, logReplayTimeout)
+	go func() { // ends with the patience, at the latest
+		defer cancel()
+		if err := a.node.WaitApplied(replayCtx); err != nil && ctx.Err() == nil {
+			a.log.Warn("the box serves before it knows all that its log has", "err", err)
+		}
+	}()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-replayCtx.Done():
+			h.ServeHTTP(w, r)
+		case <-r.Context().Done():
+		}
+	})
+}
+
+// localAPIHandler is for programs on this machine that may open the socket.
+func (a *Appliance) localAPIHandler() http.Handler { return api.NewHandler(a.apiConfig()) }
+
+func (a *Appliance) apiConfig() api.Config {
+	cfg := api.Config{
+		MarkRestored: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
+		SetPublicDHT: a.SetPublicDHTEnabled, Merges: a.mergeCoordinator, Domain: a, Splits: a.splitManager, Handover: a.handover,
+		BoxInfo: a.BoxInfo, Circle: a.circle, Rejoin: a.rejoiner, Status: a.statusMonitor, Spaces: a.spaceProvider(), Maintenance: a.node, Drills: a.drills, Logger: a.log,
+		Sites: a.Sites(), SDCardWriter: a.cardWriter(), VersionHint: a.requiredReleaseHint, LanguagePrefs: a.languagePrefs,
+	}
+	if a.updater != nil {
+		cfg.Updates = a.updater
+	}
+	if a.dataDisks != nil {
+		cfg.DataDisks = a.dataDisks
+	}
+	return cfg
+}
+
+// BoxInfo is what this box says of itself.
+func (a *Appliance) BoxInfo() api.BoxInfo {
+	b := api.BoxInfo{ID: a.id, WebAddress: a.Addr(), MaxLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
+	if a.host != nil {
+		b.Port, b.Addresses = a.host.Port(), a.host.Addrs()
+	}
+	if !b.DegradedReason.IsZero() {
+		return b
+	}
+	b.ClaimCode, b.HasPrintedClaimCode, b.FirstBoot = a.claimCode, a.firstBoot.HasClaimCode(), api.NewFirstBootStatus(i18n.English(), a.firstBoot.State())
+	if a.firstBoot.IsGift() {
+		b.ClaimCode = "" // it opens nothing
+	}
+	b.CircleLevel, _, _ = a.circle.FormatLevels() // zero where it is not known
+	r := a.circle.Roster()
+	if r == nil {
+		return b
+	}
+	me, _ := r.Box(b.ID)
+	h, _ := r.House(me.House)
+	b.IsGift, b.HasLeftCircle = me.Gift, a.circle.HasRetired()
+	if !b.IsGift && !b.HasLeftCircle && b.FirstBoot.Phase != firstboot.StageAwaitingNewPassword {
+		b.ClaimCode = ""
+	}
+	b.Claimed, b.Circle, b.Name, b.House = r.IsActive(b.ID) || me.Status.IsLockedOut(), r.Name(), me.Name, h.Name
+	return b
+}

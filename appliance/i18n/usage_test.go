@@ -1,0 +1,176 @@
+package i18n
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// dynamicKeyPrefixes lists the beginnings of keys that are put together where they are said.
+var dynamicKeyPrefixes = []string{"fault.", "way.", "diary.", "error.refused.", "domain.", "hosts.is.", "count.", "number.", "weekday.", "month.", "said.", "trouble.", "start.", "stuck.", "card.wrong.", "disk.wrong.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "bake.", "update.said.", "need.", "field.", "hint.", "code.", "pictures.", "marry.no.", "review.item.", "review.revoke.", "theft.own.", "credential."}
+
+// TestMessages_MatchUsage: every text that is asked for is there, and every text is asked for.
+func TestMessages_MatchUsage(t *testing.T) {
+	tr := English()
+	requested, mentioned := scanMessageKeys(t)
+	for key := range requested {
+		if !tr.HasMessage(key) && !strings.HasSuffix(key, ".") {
+			t.Errorf("no text for %q", key)
+		}
+	}
+	for key := range tr.Keys() {
+		base := strings.TrimSuffix(key, ".one")
+		known := mentioned[base] || mentioned[key]
+		for _, prefix := range dynamicKeyPrefixes {
+			known = known || strings.HasPrefix(key, prefix)
+		}
+		if !known {
+			t.Errorf("nobody says %q", key)
+		}
+	}
+}
+
+// scanMessageKeys finds the keys that pages and code of the appliance ask for, and all
+// that they mention.
+func scanMessageKeys(t *testing.T) (requested, mentioned map[string]bool) {
+	t.Helper()
+	requested, mentioned = map[string]bool{}, map[string]bool{}
+	requestPattern := regexp.MustCompile(`(?:[Ss]ay|[Tt]ranslate|result)\("([a-z][a-z.-]*[a-z])"|AddError\("[a-z-]+", "([a-z.-]+)"|PlainError\(http\.[A-Za-z]+, "([a-z.]+)"|"(error\.[a-z.-]+)"|say "([a-z.-]+)"|(?:label|hint)=([a-z.-]+)`)
+	quoted := regexp.MustCompile(`["=]([a-z0-9][a-z0-9.-]*)`)
+	err := filepath.WalkDir("..", func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() || strings.HasSuffix(path, "_test.go") || filepath.Ext(path) != ".go" && filepath.Ext(path) != ".html" {
+			return err
+		}
+		b, err := os.ReadFile(path)
+		for _, m := range requestPattern.FindAllStringSubmatch(string(b), -1) {
+			requested[strings.Join(m[1:], "")] = true
+		}
+		for _, m := range quoted.FindAllStringSubmatch(string(b), -1) {
+			mentioned[m[1]] = true
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return requested, mentioned
+}
+
+// TestMessages_CoverErrorCodes: what lower layers only name is said here, each and no other.
+func TestMessages_CoverErrorCodes(t *testing.T) {
+	for _, c := range []struct {
+		prefix, files, code string
+		minCodes            int
+	}{
+		{"card.wrong.", "../../provision/seed/*.go", `(?m)\bProblemCode += "([a-z-]+)"`, 40},
+		{"disk.wrong.", "../../images/disk/datadisk/*.go", `(?m)\bRefusalCode += "([a-z-]+)"`, 11},
+		{"system.", "../../images/layout/*.go", `(?m)\bFaultCode += "([a-z-]+)"`, 5},
+		{"wifi.trouble.", "../../board/wifi/*.go", `(?m)\bJoinFailure += "([a-z-]+)"`, 6},
+	} {
+		codes := grepConstants(t, c.files, c.code)
+		if len(codes) < c.minCodes {
+			t.Fatalf("%s: only %d codes found: the search is broken", c.files, len(codes))
+		}
+		for code := range codes {
+			if !English().HasMessage(c.prefix + code) {
+				t.Errorf("no sentence for the code %q of %s", code, c.files)
+			}
+		}
+		for key := range English().Keys() {
+			if code, ours := strings.CutPrefix(key, c.prefix); ours && !codes[code] {
+				t.Errorf("%s is for no code of %s", key, c.files)
+			}
+		}
+	}
+}
+
+// grepConstants finds the texts of constants in source files.
+func grepConstants(t *testing.T, files, pattern string) map[string]bool {
+	t.Helper()
+	all := map[string]bool{}
+	names, err := filepath.Glob(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		b, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(b), -1) {
+			all[m[1]] = true
+		}
+	}
+	return all
+}
+
+// TestPairingPictures_HaveUniqueNames: two people who compare pictures on the phone can say them, in every
+// language, and no two have the same name there.
+func TestPairingPictures_HaveUniqueNames(t *testing.T) {
+	names := grepConstants(t, "../../provision/pair/words.go", `[^\x00-\x7F] ([a-z-]+)`)
+	for _, tr := range Languages() {
+		seen := map[string]bool{}
+		for name := range names {
+			if translated := tr.PairingPictureName(name); translated == "" || seen[translated] {
+				t.Errorf("%s: %s is called %q", tr.lang, name, translated)
+			} else {
+				seen[translated] = true
+			}
+		}
+		for row := 1; row <= 16; row++ {
+			if n := strings.Count(tr.Translate(fmt.Sprint("pictures.", row)), ", "); n != 15 {
+				t.Errorf("%s: line %d has %d names", tr.lang, row, n+1)
+			}
+		}
+		if len(seen) != 256 {
+			t.Errorf("%s: %d names", tr.lang, len(seen))
+		}
+	}
+}
+
+// A call with a literal key must give every placeholder of its message, unless it spreads a slice.
+func TestSay_FillsAllPlaceholders(t *testing.T) {
+	placeholder, calls := regexp.MustCompile(`\{[a-z]+\}`), 0
+	translates := regexp.MustCompile(`\.Translate$`)
+	check := func(path string, call *ast.CallExpr) {
+		var args []any
+		for i, arg := range call.Args {
+			text := "7"
+			if lit, ok := arg.(*ast.BasicLit); ok && lit.Kind == token.STRING {
+				text = lit.Value[1 : len(lit.Value)-1]
+			} else if i == 0 || i%2 == 1 {
+				return
+			}
+			args = append(args, text)
+		}
+		if key := args[0].(string); English().HasMessage(key) {
+			if calls++; placeholder.MatchString(English().Translate(key, args[1:]...)) && !strings.Contains(fmt.Sprint(args[1:]...), "{") {
+				t.Errorf("%s: %s", path, English().Translate(key, args[1:]...))
+			}
+		}
+	}
+	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		for n := range ast.Preorder(file) {
+			if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 0 && !call.Ellipsis.IsValid() &&
+				translates.MatchString(types.ExprString(call.Fun)) {
+				check(path, call)
+			}
+		}
+		return err
+	})
+	if err != nil || calls < 500 {
+		t.Errorf("%d calls, %v", calls, err)
+	}
+}

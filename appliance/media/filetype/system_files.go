@@ -1,0 +1,23 @@
+package filetype
+
+import "strings"
+
+// IsSystemFile reports whether a file or folder of that name is one that a computer left for
+// itself, and nobody put there: notes about how a folder looks, bins, marks of a document
+// that is open. Programs still want them; people do not look for them.
+func IsSystemFile(name string) bool {
+	name = strings.ToLower(name)
+	switch name {
+	case ".ds_store", ".appledouble", ".appledb", ".appledesktop", ".spotlight-v100", ".trashes", ".fseventsd", ".temporaryitems", ".documentrevisions-v100",
+		".localized", ".apdisk", ".volumeicon.icns", "__macosx", "network trash folder", "temporary items", // Macs
+		"thumbs.db", "ehthumbs.db", "ehthumbs_vista.db", "desktop.ini", "$recycle.bin", "recycler", "system volume information", // Windows
+		".directory", "lost+found", "@eadir", ".nomedia", ".thumbnails", ".picasa.ini", "picasa.ini": // Linux, Android and others
+		return true
+	}
+	for _, prefix := range []string{"._", "~$", ".trash-", ".~lock.", ".nfs0", ".fuse_hidden", ".smbdelete", "~wrl"} {
+		if strings.HasPrefix(name, prefix) {
+			return true
+		}
+	}
+	return strings.HasSuffix(name, ":zone.identifier")
+}

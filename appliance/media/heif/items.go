@@ -1,0 +1,201 @@
+package heif
+
+import (
+	"fmt"
+	"image"
+	"io"
+	"slices"
+
+	"redhen/appliance/media/resample"
+)
+
+const maxThumbnails = 8
+
+// item is one thing in a HEIC: a tile, a grid, Exif.
+type item struct {
+	itemType     string
+	extents      []*io.SectionReader
+	properties   []itemProperty
+	tileIDs      []int
+	thumbnailIDs []int
+}
+
+type itemProperty struct {
+	name string
+	body []byte
+}
+
+// itemTable are those of a file, by their IDs.
+type itemTable map[int]*item
+
+// getOrCreate returns an item, which is empty until something is said of it.
+func (all itemTable) getOrCreate(id int) *item {
+	it := all[id]
+	if it == nil {
+		if it = new(item); len(all) < maxAtoms {
+			all[id] = it
+		}
+	}
+	return it
+}
+
+func parseStillImage(file *io.SectionReader, f *fieldReader) (*Picture, error) {
+	f.readFullBoxHeader()
+	meta, all := f.remaining(), itemTable{}
+	all.parseItemInfo(readPayload(findAtom(meta, "iinf"), maxMetadataBytes))
+	all.parseItemLocations(readPayload(findAtom(meta, "iloc"), maxMetadataBytes), file, findAtom(meta, "idat"))
+	all.parseReferences(readPayload(findAtom(meta, "iref"), maxMetadataBytes))
+	all.parseProperties(findAtom(meta, "iprp"))
+	f = readPayload(findAtom(meta, "pitm"), 8)
+	version, _ := f.readFullBoxHeader()
+	main := all.getOrCreate(f.readInt(fieldWidth(2, version > 0)))
+	p, err := all.buildPicture(main)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range main.thumbnailIDs[:min(len(main.thumbnailIDs), maxThumbnails)] {
+		if thumb, err := all.buildPicture(all.getOrCreate(id)); err == nil {
+			p.Thumbnails = append(p.Thumbnails, thumb)
+		}
+	}
+	return p, nil
+}
+
+// parseItemInfo reads iinf (ISO 14496-12, 8.11.6).
+func (all itemTable) parseItemInfo(f *fieldReader) {
+	version, _ := f.readFullBoxHeader()
+	f.readBytes(fieldWidth(2, version > 0))
+	for _, body := range iterateAtoms(f.remaining()) {
+		e := readPayload(body, 16)
+		version, _ := e.readFullBoxHeader()
+		it := all.getOrCreate(e.readInt(fieldWidth(2, version > 2)))
+		e.readBytes(2)
+		it.itemType = string(e.readBytes(4))
+	}
+}
+
+// parseItemLocations reads iloc (8.11.3).
+func (all itemTable) parseItemLocations(f *fieldReader, file, inline *io.SectionReader) {
+	version, _ := f.readFullBoxHeader()
+	sizes, hasV1Fields, extentBudget := f.readInt(2), min(version, 1), 4*maxAtoms
+	for range min(f.readInt(fieldWidth(2, version > 1)), maxAtoms) {
+		it, from := all.getOrCreate(f.readInt(fieldWidth(2, version > 1))), file
+		if f.readInt(2*hasV1Fields)&15 != 0 {
+			from = inline
+		}
+		f.readBytes(2)
+		base := f.readInt64(sizes >> 4 & 15)
+		for n := f.readInt(2); n > 0 && extentBudget > 0; n, extentBudget = n-1, extentBudget-1 {
+			f.readBytes(sizes & 15 * hasV1Fields)
+			at, length := min(base+f.readInt64(sizes>>12), from.Size()), f.readInt64(sizes>>8&15)
+			if length == 0 {
+				length = from.Size() - at
+			}
+			it.extents = append(it.extents, io.NewSectionReader(from, at, length))
+		}
+	}
+}
+
+// parseReferences reads iref (8.11.12).
+func (all itemTable) parseReferences(f *fieldReader) {
+	version, _ := f.readFullBoxHeader()
+	idBytes := fieldWidth(2, version > 0)
+	for name, body := range iterateAtoms(f.remaining()) {
+		r := readPayload(body, maxMetadataBytes)
+		from := r.readInt(idBytes)
+		for range min(r.readInt(2), len(r.data)/idBytes) {
+			switch to := r.readInt(idBytes); name {
+			case "dimg":
+				all.getOrCreate(from).tileIDs = append(all.getOrCreate(from).tileIDs, to)
+			case "thmb":
+				all.getOrCreate(to).thumbnailIDs = append(all.getOrCreate(to).thumbnailIDs, from)
+			}
+		}
+	}
+}
+
+// parseProperties reads iprp (ISO 23008-12, 9.3).
+func (all itemTable) parseProperties(iprp *io.SectionReader) {
+	var list []itemProperty
+	for name, body := range iterateAtoms(findAtom(iprp, "ipco")) {
+		list = append(list, itemProperty{name, readPayload(body, maxMetadataBytes).data})
+	}
+	f := readPayload(findAtom(iprp, "ipma"), maxMetadataBytes/8)
+	version, flags := f.readFullBoxHeader()
+	for range min(f.readInt(4), maxAtoms) {
+		it := all.getOrCreate(f.readInt(fieldWidth(2, version > 0)))
+		for range f.readInt(1) {
+			n := fieldWidth(1, flags&1 != 0)
+			if i := f.readInt(n) & (1<<(8*n-1) - 1); 0 < i && i <= len(list) {
+				it.properties = append(it.properties, list[i-1])
+			}
+		}
+	}
+}
+
+func (all itemTable) buildPicture(it *item) (*Picture, error) {
+	p, tiles := &Picture{Columns: 1}, []*item{it}
+	if it.itemType == "grid" && len(it.extents) > 0 { // 6.6.2.3
+		f := readPayload(it.extents[0], 4)
+		f.readBytes(2)
+		rows := 1 + f.readInt(1)
+		if p.Columns = 1 + f.readInt(1); len(it.tileIDs) != rows*p.Columns || len(it.tileIDs) > maxAtoms {
+			return nil, fmt.Errorf("%w: %d tiles in a grid of %d by %d", ErrNoPicture, len(it.tileIDs), p.Columns, rows)
+		}
+		tiles = nil
+		for _, id := range it.tileIDs {
+			tiles = append(tiles, all.getOrCreate(id))
+		}
+		var first Picture // the colours may be said only there
+		first.applyProperties(tiles[0])
+		p.ColourSpace, p.HasColourParams = first.ColourSpace, first.HasColourParams
+	}
+	for _, t := range tiles {
+		i := slices.IndexFunc(t.properties, func(p itemProperty) bool { return p.name == "hvcC" })
+		if t.itemType != "hvc1" || i < 0 {
+			return nil, fmt.Errorf("%w: it is of the kind %q", ErrNoPicture, t.itemType)
+		}
+		p.Tiles = append(p.Tiles, Tile{t.properties[i].body, t.extents})
+	}
+	p.applyProperties(it)
+	return p.validate()
+}
+
+// applyProperties takes the properties of an item, in their order (6.5).
+func (p *Picture) applyProperties(it *item) {
+	for _, prop := range it.properties {
+		switch f := (&fieldReader{data: prop.body}); prop.name {
+		case "ispe":
+			f.readFullBoxHeader()
+			p.Crop = image.Rect(0, 0, f.readInt(4), f.readInt(4))
+		case "colr":
+			p.parseColourInfo(f)
+		case "clap":
+			p.applyCleanAperture(f)
+		case "irot": // quarters, against the clock
+			p.Orientation = p.Orientation.Compose(resample.ExifOrientation([4]int{1, 8, 3, 6}[f.readInt(1)&3]))
+		case "imir":
+			mode := f.readInt(1) & 1
+			p.Orientation = p.Orientation.Compose(resample.Orientation{FlipY: mode == 0, FlipX: mode == 1})
+		}
+	}
+}
+
+// applyCleanAperture reads a clean aperture (ISO 14496-12, 12.1.4), which is meant for the picture as it is turned so far.
+func (p *Picture) applyCleanAperture(f *fieldReader) {
+	var v [4]float64 // width, height, and how far its middle is from the picture's
+	for i := range v {
+		v[i] = float64(int32(f.readInt(4))) / float64(max(f.readInt64(4), 1))
+	}
+	if p.Orientation.FlipX {
+		v[2] = -v[2]
+	}
+	if p.Orientation.FlipY {
+		v[3] = -v[3]
+	}
+	if p.Orientation.Transpose {
+		v = [4]float64{v[1], v[0], v[3], v[2]}
+	}
+	at := p.Crop.Min.Add(image.Pt(int((float64(p.Crop.Dx())-v[0])/2+v[2]), int((float64(p.Crop.Dy())-v[1])/2+v[3])))
+	p.Crop = p.Crop.Intersect(image.Rectangle{at, at.Add(image.Pt(int(v[0]), int(v[1])))})
+}

@@ -1,0 +1,68 @@
+package heif
+
+import (
+	"image"
+	"io"
+
+	"redhen/appliance/media/resample"
+)
+
+// parseVideo returns the first sample of the first track in HEVC.
+func parseVideo(file, moov *io.SectionReader) (*Picture, error) {
+	for name, track := range iterateAtoms(moov) {
+		if name != "trak" {
+			continue
+		}
+		table := findAtom(track, "mdia", "minf", "stbl")
+		f := readPayload(findAtom(table, "stsd"), 64<<10)
+		f.readBytes(8)
+		for codec, entry := range iterateAtoms(f.remaining()) {
+			if codec == "hvc1" || codec == "hev1" || codec == "dvh1" {
+				return parseSampleEntry(readPayload(entry, 64<<10), firstSample(file, table), parseTrackOrientation(readPayload(findAtom(track, "tkhd"), 128)))
+			}
+		}
+	}
+	return nil, ErrNoPicture
+}
+
+// parseSampleEntry reads a visual sample entry (ISO 14496-12, 12.1.3).
+func parseSampleEntry(f *fieldReader, sample *io.SectionReader, orientation resample.Orientation) (*Picture, error) {
+	f.readBytes(24)
+	p := &Picture{Crop: image.Rect(0, 0, f.readInt(2), f.readInt(2)), Orientation: orientation, Columns: 1}
+	f.readBytes(50)
+	p.parseColourInfo(readPayload(findAtom(f.remaining(), "colr"), 64<<10))
+	p.Tiles = []Tile{{readPayload(findAtom(f.remaining(), "hvcC"), 64<<10).data, []*io.SectionReader{sample}}}
+	return p.validate()
+}
+
+// firstSample reads the first entries of the tables of sizes and of places (8.7.3, 8.7.5).
+func firstSample(file, table *io.SectionReader) *io.SectionReader {
+	f := readPayload(findAtom(table, "stsz"), 16)
+	f.readFullBoxHeader()
+	size := f.readInt64(4)
+	if f.readBytes(4); size == 0 {
+		size = f.readInt64(4)
+	}
+	offsets, n := findAtom(table, "stco"), 4
+	if offsets.Size() == 0 {
+		offsets, n = findAtom(table, "co64"), 8
+	}
+	f = readPayload(offsets, 16)
+	f.readBytes(8)
+	return io.NewSectionReader(file, f.readInt64(n), size)
+}
+
+// parseTrackOrientation reads the matrix of a track (8.3.2): x becomes ax + cy, and y becomes bx + dy.
+func parseTrackOrientation(f *fieldReader) resample.Orientation {
+	version, _ := f.readFullBoxHeader()
+	f.readBytes(3*fieldWidth(4, version > 0) + 24)
+	var m [5]int32
+	for i := range m {
+		m[i] = int32(f.readInt(4))
+	}
+	a, b, c, d := m[0], m[1], m[3], m[4]
+	if a == 0 && b != 0 {
+		return resample.Orientation{Transpose: true, FlipX: c < 0, FlipY: b < 0}
+	}
+	return resample.Orientation{FlipX: a < 0, FlipY: d < 0}
+}

@@ -1,0 +1,162 @@
+package hevc
+
+import "fmt"
+
+// pictureParamSet is a picture parameter set (7.3.2.3).
+type pictureParamSet struct {
+	id, spsID            int
+	initQP               int
+	chromaQPOffsets      [2]int
+	qpDeltaEnabled       bool
+	qpDeltaDepth         int
+	signHidingEnabled    bool
+	transformSkipEnabled bool // transforms may be skipped
+	losslessEnabled      bool // units may be
+	wavefrontEnabled     bool // each row of blocks starts from the contexts of the one above
+	scalingLists         *scalingLists
+	deblocking           deblockParams
+
+	tilesEnabled      bool
+	tileSizes         [2][]int // of columns and rows, in blocks; zeros where they are even
+	filterAcrossTiles bool
+
+	// What the header of a slice has.
+	dependentSlicesEnabled, hasSliceChromaQPOffsets, deblockOverrideEnabled, hasSliceHeaderExtension bool
+	extraSliceHeaderBits, outputFlagBits                                                             int
+}
+
+// deblockParams is how edges of blocks are smoothed.
+type deblockParams struct {
+	disabled, filterAcrossSlices bool
+	betaOffset, tcOffset         int
+}
+
+func (f *deblockParams) parse(r *bitReader) {
+	if f.disabled = r.readFlag(); !f.disabled {
+		f.betaOffset, f.tcOffset = 2*r.readSE(6), 2*r.readSE(6)
+	}
+}
+
+func parsePPS(r *bitReader) (*pictureParamSet, error) {
+	p := &pictureParamSet{id: r.readUE(63), spsID: r.readUE(15), tileSizes: [2][]int{{0}, {0}}}
+	p.dependentSlicesEnabled, p.outputFlagBits, p.extraSliceHeaderBits, p.signHidingEnabled = r.readFlag(), r.readBits(1), r.readBits(3), r.readFlag()
+	r.skipBits(1)
+	r.skipExpGolomb(2)
+	p.initQP = 26 + r.readSE(50)
+	r.skipBits(1)
+	if p.transformSkipEnabled, p.qpDeltaEnabled = r.readFlag(), r.readFlag(); p.qpDeltaEnabled {
+		p.qpDeltaDepth = r.readUE(3)
+	}
+	p.chromaQPOffsets, p.hasSliceChromaQPOffsets = [2]int{r.readSE(12), r.readSE(12)}, r.readFlag()
+	r.skipBits(2)
+	if p.losslessEnabled, p.tilesEnabled, p.wavefrontEnabled = r.readFlag(), r.readFlag(), r.readFlag(); p.tilesEnabled {
+		p.parseTiles(r)
+	}
+	if p.deblocking.filterAcrossSlices = r.readFlag(); r.readFlag() {
+		p.deblockOverrideEnabled = r.readFlag()
+		p.deblocking.parse(r)
+	}
+	if r.readFlag() {
+		p.scalingLists = parseScalingLists(r)
+	}
+	r.skipBits(1)
+	r.skipExpGolomb(1)
+	if p.hasSliceHeaderExtension = r.readFlag(); r.invalid {
+		return nil, fmt.Errorf("%w: picture parameters", ErrMalformed)
+	}
+	if r.readFlag() && r.readBits(8)>>7 == 1 && (p.transformSkipEnabled && r.readUE(3) != 0 || r.readBits(2) != 0 || r.readUE(6)+r.readUE(6) != 0) {
+		return nil, fmt.Errorf("%w: range extensions", ErrUnsupported)
+	}
+	return p, nil
+}
+
+func (p *pictureParamSet) parseTiles(r *bitReader) {
+	p.tileSizes = [2][]int{make([]int, 1+r.readUE(63)), make([]int, 1+r.readUE(63))}
+	if uniform := r.readFlag(); !uniform {
+		for _, sizes := range p.tileSizes {
+			for i := range len(sizes) - 1 {
+				sizes[i] = 1 + r.readUE(maxDimension)
+			}
+		}
+	}
+	p.filterAcrossTiles = r.readFlag()
+}
+
+// tileBoundaries returns where the tiles of a line of n blocks begin, and n; nil if they do not fit (6.5.1).
+func tileBoundaries(sizes []int, n int) []int {
+	list := []int{0}
+	for i, size := range sizes {
+		end := list[i] + size
+		if size == 0 {
+			end = (i + 1) * n / len(sizes)
+		}
+		if end <= list[i] {
+			return nil
+		}
+		list = append(list, end)
+	}
+	return list
+}
+
+// scalingLists is the weights of coefficients, by size of block and component.
+type scalingLists [4][6]scalingMatrix
+
+// scalingMatrix are those of a block of up to 8 by 8, eight in a row; larger blocks stretch them.
+type scalingMatrix struct {
+	weights  [64]uint8
+	dcWeight uint8
+}
+
+func defaultScalingLists() *scalingLists {
+	s := new(scalingLists)
+	for size := range s {
+		for c := range s[size] {
+			w := &s[size][c]
+			w.dcWeight = 16
+			for i, at := range scanTables[3][scanDiagonal] {
+				if w.weights[at.y*8+at.x] = 16; size > 0 {
+					w.weights[at.y*8+at.x] = defaultIntraScalingList[i] // those for motion differ, and are never used
+				}
+			}
+		}
+	}
+	return s
+}
+
+// parseScalingLists reads scaling_list_data (7.3.4).
+func parseScalingLists(r *bitReader) *scalingLists {
+	s := defaultScalingLists()
+	for size := range s {
+		step := 1 + 2*boolToInt(size == 3)
+		for c := 0; c < 6; c += step {
+			if r.readFlag() {
+				s[size][c].parse(r, size)
+			} else {
+				s[size][c] = s[size][c-step*r.readUE(c/step)]
+			}
+		}
+	}
+	s[3][1], s[3][2] = s[2][1], s[2][2]
+	return s
+}
+
+func (w *scalingMatrix) parse(r *bitReader, size int) {
+	next := uint8(8)
+	if size > 1 {
+		next += uint8(r.readSE(247))
+		w.dcWeight = next
+	}
+	for _, at := range scanTables[min(2+size, 3)][scanDiagonal] {
+		next += uint8(r.readSE(128))
+		w.weights[at.y*8+at.x] = next
+	}
+}
+
+// weightAt is the weight of a coefficient in a block of a size.
+func (w *scalingMatrix) weightAt(x, y, size int) int {
+	if size > 3 && x+y == 0 {
+		return int(w.dcWeight)
+	}
+	shift := max(size-3, 0)
+	return int(w.weights[y>>shift*8+x>>shift])
+}

@@ -1,0 +1,122 @@
+package hevc
+
+// Kinds of offsets; zero is none.
+const (
+	saoBandOffset = 1
+	saoEdgeOffset = 2
+)
+
+// saoParams is what is added to one plane of a tree at the very end: SAO (8.7.3).
+type saoParams struct {
+	saoType         uint8
+	bandOrDirection uint8 // the first band, or the direction
+	offsets         [4]int8
+}
+
+// parseSAO is 7.3.8.3.
+func (d *decoder) parseSAO(at int) {
+	all := &d.ctbs[at].sao
+	switch {
+	case d.header.saoEnabled == [2]bool{}:
+	case d.leftCTBAvailable && d.decodeFlag(ctxSAOMerge):
+		*all = d.ctbs[at-1].sao
+	case d.aboveCTBAvailable && d.decodeFlag(ctxSAOMerge):
+		*all = d.ctbs[at-d.widthInCTBs].sao
+	default:
+		for c := range d.planes {
+			if c == 2 {
+				all[2] = all[1]
+			} else if d.header.saoEnabled[c] && d.decodeFlag(ctxSAOType) {
+				all[c].saoType = uint8(saoBandOffset + d.decodeBypass(1))
+			}
+			if all[c].saoType != 0 {
+				d.parseSAOOffsets(&all[c], c)
+			}
+		}
+	}
+}
+
+func (d *decoder) parseSAOOffsets(o *saoParams, c int) {
+	for i := range o.offsets {
+		o.offsets[i] = int8(d.decodeBypassUnary(1<<(min(d.planes[c].BitDepth, 10)-5) - 1))
+	}
+	if o.saoType == saoEdgeOffset {
+		if o.offsets[2], o.offsets[3] = -o.offsets[2], -o.offsets[3]; c < 2 {
+			o.bandOrDirection = uint8(d.decodeBypass(2))
+		}
+		return
+	}
+	for i, v := range o.offsets {
+		if v != 0 && d.decodeBypass(1) == 1 {
+			o.offsets[i] = -v
+		}
+	}
+	o.bandOrDirection = uint8(d.decodeBypass(5))
+}
+
+// applySAO goes through a plane row by row, and keeps two rows as they were.
+func (d *decoder) applySAO(c int) {
+	p := &d.planes[c]
+	width := 1 << d.sps.log2CTBSize >> p.ShiftX
+	original := [3][]uint16{make([]uint16, p.Width), make([]uint16, p.Width)} // above, here, below
+	for y := range p.Height {
+		row := p.Pix[y*p.Stride:][:p.Width]
+		original = [3][]uint16{original[1], original[0], p.Pix[(y+1)*p.Stride:]}
+		copy(original[1], row)
+		for x := 0; x < p.Width; x += width {
+			end := min(x+width, p.Width)
+			switch o := &d.ctbAt(x<<p.ShiftX, y<<p.ShiftY).sao[c]; o.saoType {
+			case saoBandOffset:
+				o.applyBandOffset(row[x:end], p.BitDepth)
+			case saoEdgeOffset:
+				d.applyEdgeOffset(p, o, &original, x, end, y)
+			}
+		}
+		for x := 0; d.hasUnfilteredBlocks && x < p.Width; x++ {
+			if d.blockInfoAt(x<<p.ShiftX, y<<p.ShiftY).flags&skipLoopFilters != 0 {
+				row[x] = original[1][x]
+			}
+		}
+	}
+}
+
+func (o *saoParams) applyBandOffset(row []uint16, depth int) {
+	for x, v := range row {
+		if band := (uint8(v>>(depth-5)) - o.bandOrDirection) & 31; band < 4 {
+			row[x] = uint16(clip(int(v)+int(o.offsets[band]), 0, 1<<depth-1))
+		}
+	}
+}
+
+// applyEdgeOffset changes the samples of one row of a tree by how they stand between two neighbours.
+// Only the first and the last can have other trees for neighbours than the rest.
+func (d *decoder) applyEdgeOffset(p *Plane, o *saoParams, original *[3][]uint16, from, to, y int) {
+	dx, dy := [4]int{1, 0, 1, -1}[o.bandOrDirection], boolToInt(o.bandOrDirection > 0)
+	offsetByCategory, maxSample := [8]int{int(o.offsets[0]), int(o.offsets[1]), 0, int(o.offsets[2]), int(o.offsets[3])}, 1<<p.BitDepth-1
+	for _, part := range [3][2]int{{from, from + 1}, {from + 1, to - 1}, {to - 1, to}} {
+		x, n := part[0], part[1]-part[0]
+		if !d.canUseSAONeighbour(p, x, y, x-dx, y-dy) || !d.canUseSAONeighbour(p, x, y, x+dx, y+dy) {
+			continue
+		}
+		out, before, after := p.Pix[y*p.Stride+x:][:n], original[1-dy][x-dx:][:n], original[1+dy][x+dx:][:n]
+		for i, v := range original[1][x:][:n] {
+			category := 2 + boolToInt(v > before[i]) - boolToInt(v < before[i]) + boolToInt(v > after[i]) - boolToInt(v < after[i])
+			out[i] = uint16(clip(int(v)+offsetByCategory[category&7], 0, maxSample))
+		}
+	}
+}
+
+// canUseSAONeighbour reports whether the sample at x and y may look at that at u and v.
+func (d *decoder) canUseSAONeighbour(p *Plane, x, y, u, v int) bool {
+	if u < 0 || v < 0 || u >= p.Width || v >= p.Height {
+		return false
+	}
+	if d.regionID == 1 {
+		return true
+	}
+	a, b := d.ctbAt(x<<p.ShiftX, y<<p.ShiftY), d.ctbAt(u<<p.ShiftX, v<<p.ShiftY)
+	if a.regionID < b.regionID {
+		a, b = b, a
+	}
+	return d.canFilterAcross(a, b)
+}

@@ -1,0 +1,51 @@
+package photometa
+
+import "iter"
+
+// isoBoxes goes through the boxes of a part: their names and what is in them (ISO/IEC 14496-12, 4.2).
+func (p fileSection) isoBoxes() iter.Seq2[string, fileSection] {
+	return func(yield func(string, fileSection) bool) {
+		for at := int64(0); ; {
+			head := p.readBytes(at, 8)
+			if head == nil {
+				return
+			}
+			size, skip := int64(bigEndian.Uint32(head)), int64(8)
+			if size == 0 {
+				size = p.size - at
+			} else if size == 1 {
+				long := byteCursor(p.readBytes(at+8, 8))
+				size, skip = int64(long.readUint(8)), 16
+			}
+			if size < skip || !yield(string(head[4:]), p.subsection(at+skip, size-skip)) || size > p.size-at {
+				return
+			}
+			at += size
+		}
+	}
+}
+
+// findBox returns the first box of a name, an empty part when there is none.
+func (p fileSection) findBox(name string) fileSection {
+	for n, body := range p.isoBoxes() {
+		if n == name {
+			return body
+		}
+	}
+	return p.subsection(0, 0)
+}
+
+// parseISOBMFF reads a HEIC or AVIF, which has a meta box at its top, or a film.
+func (f *Metadata) parseISOBMFF(p fileSection) {
+	for name, body := range p.isoBoxes() {
+		switch name {
+		case "meta":
+			if f.parseHEIF(p, body.sliceFrom(4)); f.Width != 0 {
+				return
+			}
+		case "moov":
+			f.parseVideo(body)
+			return
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package photometa
+
+import "time"
+
+const (
+	mp4EpochOffset       = 2082844800 // seconds up to 1970
+	appleCreationDateKey = "com.apple.quicktime.creationdate"
+	maxVideoDuration     = 1000 * time.Hour
+)
+
+// parseVideo reads a moov box.
+func (f *Metadata) parseVideo(moov fileSection) {
+	var local time.Time
+	for name, body := range moov.isoBoxes() {
+		switch name {
+		case "mvhd":
+			f.parseMovieHeader(body.readAll())
+		case "trak":
+			f.parseTrackHeader(body.findBox("tkhd").readAll())
+		case "meta":
+			local = appleCreationDate(body)
+		case "udta":
+			if local.IsZero() {
+				local = appleCreationDate(body.findBox("meta"))
+			}
+		}
+	}
+	if !local.IsZero() {
+		f.TakenAt, f.IsUTC = local, false
+	}
+}
+
+// parseMovieHeader takes date and length (ISO/IEC 14496-12, 8.2.2).
+func (f *Metadata) parseMovieHeader(c byteCursor) {
+	long := c.readUint(4)>>24 == 1
+	created := c.readShortOrLong(4, long)
+	c.readShortOrLong(4, long)
+	scale, length := c.readUint(4), c.readShortOrLong(4, long)
+	if t := time.Unix(int64(created%(1<<40))-mp4EpochOffset, 0).UTC(); created > mp4EpochOffset && isPlausibleDate(t) {
+		f.TakenAt, f.IsUTC = t, true
+	}
+	if seconds := float64(length) / float64(scale); seconds < maxVideoDuration.Seconds() {
+		f.Duration = time.Duration(seconds*1000) * time.Millisecond
+	}
+}
+
+// parseTrackHeader takes the size of the first track that has one. The header ends with a matrix, and the size.
+func (f *Metadata) parseTrackHeader(b []byte) {
+	if len(b) < 84 || f.Width != 0 {
+		return
+	}
+	matrix, size := b[len(b)-44:], b[len(b)-8:]
+	f.Width, f.Height = int(bigEndian.Uint16(size)), int(bigEndian.Uint16(size[4:]))
+	if bigEndian.Uint32(matrix) == 0 && bigEndian.Uint32(matrix[4:]) != 0 {
+		f.Width, f.Height = f.Height, f.Width
+	}
+}
+
+// appleCreationDate finds the clock on the wall that an iPhone writes, "2024-07-13T15:30:12+0200"
+// (QuickTime File Format, Metadata).
+func appleCreationDate(meta fileSection) time.Time {
+	if string(meta.readBytes(0, 4)) == "\x00\x00\x00\x00" { // in MP4 the box has a version
+		meta = meta.sliceFrom(4)
+	}
+	n := uint32(0)
+	for _, key := range meta.findBox("keys").sliceFrom(8).isoBoxes() {
+		if n++; key.size == int64(len(appleCreationDateKey)) && string(key.readAll()) == appleCreationDateKey {
+			item := meta.findBox("ilst").findBox(string(bigEndian.AppendUint32(nil, n)))
+			return parseDateTime(string(item.findBox("data").readBytes(8, 19)))
+		}
+	}
+	return time.Time{}
+}

@@ -1,0 +1,201 @@
+package redact
+
+import "slices"
+
+// isoBox is one of ISO 14496-12, of which films, HEIC and AVIF are made.
+type isoBox struct {
+	boxType      string
+	extent, body byteSpan
+}
+
+// maxSiblingBoxes bounds those side by side: a film in fragments has two for each second or so.
+const maxSiblingBoxes = 1 << 17
+
+// listBoxes returns those of a part, up to the first that is none; whole says that nothing is left.
+func (s *analyzer) listBoxes(p byteSpan) (list []isoBox, complete bool) {
+	for p.size() >= 8 && len(list) < maxSiblingBoxes {
+		f := fieldReader{remaining: s.peek(p, 16)}
+		size, name, head := f.readInt(4), string(f.readBytes(4)), int64(8)
+		switch size {
+		case 0:
+			size = p.size()
+		case 1:
+			size, head = f.readInt(8), 16
+		}
+		b, fits := p.subspan(0, size)
+		if f.truncated || !fits || size < head {
+			return list, false
+		}
+		list, p.start = append(list, isoBox{name, b, b.sliceFrom(head)}), b.end
+	}
+	return list, p.size() < 8
+}
+
+// findBox returns the body of the first box at a path of names.
+func (s *analyzer) findBox(p byteSpan, path ...string) (byteSpan, bool) {
+	for _, name := range path {
+		list, _ := s.listBoxes(p)
+		i := slices.IndexFunc(list, func(b isoBox) bool { return b.boxType == name })
+		if i < 0 {
+			return byteSpan{}, false
+		}
+		p = list[i].body
+	}
+	return p, true
+}
+
+// readBoxFields returns the body of a box at a path; it is short if there is none.
+func (s *analyzer) readBoxFields(p byteSpan, path ...string) *fieldReader {
+	body, _ := s.findBox(p, path...)
+	return &fieldReader{remaining: s.readAll(body)}
+}
+
+// keepBoxHeader lets the size and the name of a box go out.
+func (s *analyzer) keepBoxHeader(b isoBox) { s.keepSpan(byteSpan{b.extent.start, b.body.start}) }
+
+// replaceWithFreeBox makes of a box one that readers pass over.
+func (s *analyzer) replaceWithFreeBox(b isoBox) {
+	s.keepBoxHeader(b)
+	s.addPatch(b.extent.start+4, []byte("free"))
+}
+
+// filterBoxes keeps the boxes of a part that are among some, and goes into those among others.
+func (s *analyzer) filterBoxes(p byteSpan, keepTypes, containerTypes string) bool {
+	list, complete := s.listBoxes(p)
+	for _, b := range list {
+		switch {
+		case inList(b.boxType, keepTypes):
+			s.keepSpan(b.extent)
+		case inList(b.boxType, containerTypes):
+			s.keepBoxHeader(b)
+			complete = s.tryParse(func() bool { return s.filterBoxes(b.body, keepTypes, containerTypes) }) && complete
+		default:
+			s.replaceWithFreeBox(b)
+		}
+	}
+	return complete
+}
+
+// parseISOBMFF takes a film or a picture. Of its data only that goes out to which a track of pictures
+// or of sound leads, or an item that is understood.
+func (s *analyzer) parseISOBMFF(file byteSpan) bool {
+	list, _ := s.listBoxes(file) // what makers put behind the boxes stays at home
+	if len(list) == 0 || !inList(list[0].boxType, "ftyp,moov,mdat,wide,free,skip,pnot") {
+		return false
+	}
+	fragmented := slices.ContainsFunc(list, func(b isoBox) bool { return b.boxType == "moof" })
+	hasMedia := false
+	for _, b := range list {
+		ok := true
+		switch s.keepBoxHeader(b); {
+		case inList(b.boxType, "ftyp,styp,sidx,mfra"), b.boxType == "mdat" && fragmented:
+			s.keepSpan(b.body)
+		case b.boxType == "mdat":
+		case b.boxType == "moov":
+			ok, hasMedia = s.parseMovie(file, b.body, fragmented), true
+		case b.boxType == "moof":
+			ok = s.filterBoxes(b.body, "mfhd,tfhd,tfdt,trun,sbgp,sgpd,sdtp", "traf")
+		case b.boxType == "meta" && s.isImageMetaBox(b.body):
+			ok, hasMedia = s.parseHEIFItems(file, b.body), true
+		case b.boxType == "mpvd" && s.tryParse(func() bool { return s.parseISOBMFF(b.body) }): // the film of a photo
+		default:
+			s.replaceWithFreeBox(b)
+		}
+		if !ok {
+			return false
+		}
+	}
+	return hasMedia
+}
+
+// parseMovie takes the tracks of pictures and sound. Others have subtitles, the way that the camera
+// went, and the like: they are taken out of the film, which cannot be done where it comes in fragments.
+func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
+	list, complete := s.listBoxes(moov)
+	hasTrack := false
+	for _, b := range list {
+		handler := ""
+		if b.boxType == "trak" {
+			f := s.readBoxFields(b.body, "mdia", "hdlr")
+			f.readBytes(8)
+			handler = string(f.readBytes(4))
+		}
+		switch {
+		case inList(b.boxType, "mvhd,mvex"):
+			s.keepSpan(b.extent)
+		case inList(handler, "vide,soun,pict"):
+			s.keepBoxHeader(b)
+			complete, hasTrack = complete && s.parseTrack(file, b.body, handler != "soun"), true
+		case b.boxType == "trak" && fragmented:
+			return false
+		default:
+			s.replaceWithFreeBox(b)
+		}
+	}
+	return complete && hasTrack
+}
+
+// parseTrack takes one. Frames that are files with an Exif of their own, or of an unknown kind, are not understood.
+func (s *analyzer) parseTrack(file, trak byteSpan, isVideo bool) bool {
+	tables, found := s.findBox(trak, "mdia", "minf", "stbl")
+	described, _ := s.findBox(tables, "stsd")
+	codecs, _ := s.listBoxes(described.sliceFrom(8))
+	isUnknownCodec := func(b isoBox) bool {
+		return !inList(b.boxType, "avc1,avc3,hvc1,hev1,dvh1,dvhe,av01,vp08,vp09,mp4v,s263,h263,apch,apcn,apcs,apco,ap4h,ap4x")
+	}
+	if !found || len(codecs) == 0 || isVideo && slices.ContainsFunc(codecs, isUnknownCodec) {
+		return false
+	}
+	return s.filterBoxes(trak, "tkhd,edts,tapt,mdhd,hdlr,vmhd,smhd,nmhd,dinf,stsd,stts,ctts,cslg,stss,stps,sdtp,stsc,stsz,stco,co64,sgpd,sbgp", "mdia,minf,stbl") &&
+		s.keepSamples(file, tables, s.pcmFrameSize(codecs[0], isVideo))
+}
+
+// pcmFrameSize is how long a sample is whose table says 1, as old QuickTime does of plain sound; 0 if not known.
+func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
+	if isVideo || !inList(codec.boxType, "sowt,twos,raw ,in24,in32,fl32,fl64,ulaw,alaw") {
+		return 0
+	}
+	f := fieldReader{remaining: s.peek(codec.body, 44)}
+	f.readBytes(8)
+	version := f.readInt(2)
+	f.readBytes(6)
+	channels, bits := f.readInt(2), f.readInt(2)
+	if f.readBytes(16); version == 1 {
+		return f.readInt(4)
+	}
+	if inList(codec.boxType, "ulaw,alaw") {
+		return channels
+	}
+	return channels * bits / 8
+}
+
+// keepSamples keeps the data of a track, chunk by chunk (ISO 14496-12 §8.7).
+func (s *analyzer) keepSamples(file, tables byteSpan, frame int64) bool {
+	sizes, runs, chunks, width := s.readBoxFields(tables, "stsz"), s.readBoxFields(tables, "stsc"), s.readBoxFields(tables, "stco"), 4
+	if len(chunks.remaining) == 0 {
+		chunks, width = s.readBoxFields(tables, "co64"), 8
+	}
+	sizes.readBytes(4)
+	sampleSize := sizes.readInt(4)
+	if sizes.readBytes(4); sampleSize == 1 {
+		sampleSize = frame
+	}
+	runs.readBytes(8)
+	chunks.readBytes(4)
+	var inChunk int64
+	for i, n := int64(1), chunks.readInt(4); i <= n && s.spendBudget(1); i++ {
+		for len(runs.remaining) >= 12 && int64(bigEndian.Uint32(runs.remaining)) <= i {
+			inChunk = int64(bigEndian.Uint32(runs.readBytes(12)[4:]))
+		}
+		size := inChunk * sampleSize
+		for k := int64(0); sampleSize == 0 && k < inChunk && !sizes.truncated; k++ {
+			size += sizes.readInt(4)
+		}
+		p, fits := file.subspan(chunks.readInt(width), size)
+		if !fits || sizes.truncated || chunks.truncated {
+			return false
+		}
+		s.keepSpan(p)
+	}
+	return !sizes.truncated && !chunks.truncated
+}

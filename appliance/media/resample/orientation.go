@@ -1,0 +1,60 @@
+package resample
+
+import "image"
+
+// Orientation is what makes a stored picture upright, in the order of its fields. Zero is nothing.
+type Orientation struct {
+	Transpose bool // rows become columns
+	FlipX     bool // left becomes right
+	FlipY     bool // above becomes below
+}
+
+// ExifOrientation is the turn for an orientation of Exif, 1 to 8; none for other numbers.
+func ExifOrientation(orientation int) Orientation {
+	o := orientation
+	return Orientation{Transpose: 5 <= o && o <= 8, FlipX: o == 2 || o == 3 || o == 6 || o == 7, FlipY: o == 3 || o == 4 || o == 7 || o == 8}
+}
+
+// Compose is t, and after it u.
+func (t Orientation) Compose(u Orientation) Orientation {
+	if u.Transpose {
+		t = Orientation{!t.Transpose, t.FlipY, t.FlipX}
+	}
+	return Orientation{t.Transpose, t.FlipX != u.FlipX, t.FlipY != u.FlipY}
+}
+
+func (t Orientation) apply(img *image.YCbCr) *image.YCbCr {
+	if t == (Orientation{}) {
+		return img
+	}
+	r := img.Rect
+	if t.Transpose {
+		r = image.Rect(0, 0, r.Dy(), r.Dx())
+	}
+	out := image.NewYCbCr(r, img.SubsampleRatio)
+	for i := range 3 {
+		from, stride := planePixels(img, i)
+		to, width := planePixels(out, i)
+		t.transformPlane(to, width, from, stride)
+	}
+	return out
+}
+
+func (t Orientation) transformPlane(to []byte, width int, from []byte, stride int) {
+	height := len(to) / width
+	at, right, down := 0, 1, stride
+	if t.Transpose {
+		right, down = stride, 1
+	}
+	if t.FlipX {
+		at, right = at+(width-1)*right, -right
+	}
+	if t.FlipY {
+		at, down = at+(height-1)*down, -down
+	}
+	for y := range height {
+		for x := range width {
+			to[y*width+x] = from[at+y*down+x*right]
+		}
+	}
+}

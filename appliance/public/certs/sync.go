@@ -1,0 +1,123 @@
+package certs
+
+import (
+	"bytes"
+	"context"
+	"encoding/pem"
+	"errors"
+	"time"
+
+	"github.com/caddyserver/certmagic"
+	"github.com/mholt/acmez/v3/acme"
+)
+
+// Run takes over what other boxes obtained, as soon as it is here, until ctx ends.
+func (c *Manager) Run(ctx context.Context) error {
+	for {
+		changed := c.cfg.Vault.CircleChanged()
+		c.reloadFromStorage(ctx)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		}
+		select { // news come in swarms
+		case <-ctx.Done():
+			return nil
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// reloadFromStorage serves what is stored instead of what was.
+func (c *Manager) reloadFromStorage(ctx context.Context) {
+	c.mu.Lock()
+	magic, cache, names := c.magicConfig, c.cache, c.order.hostNames()
+	c.mu.Unlock()
+	if magic == nil {
+		return
+	}
+	for _, name := range names {
+		stored := c.loadStoredCert(ctx, magic, name)
+		if stored == nil {
+			continue
+		}
+		var old []string
+		known := false
+		for _, cert := range cache.AllMatchingCertificates(name) {
+			switch {
+			case len(cert.Names) != 1 || cert.Names[0] != name || len(cert.Certificate.Certificate) == 0:
+			case bytes.Equal(cert.Certificate.Certificate[0], stored.leafDER):
+				known = true
+			default:
+				old = append(old, cert.Hash())
+			}
+		}
+		if !known {
+			if _, err := magic.CacheManagedCertificate(ctx, name); err != nil {
+				c.cfg.Logger.Debug("certificate of another box not taken over", "name", name, "err", err)
+				continue
+			}
+			c.cfg.Logger.Info("certificate taken over", "name", name)
+			c.mu.Lock()
+			c.lastErr = nil
+			c.mu.Unlock()
+		}
+		cache.Remove(old)
+	}
+}
+
+// storedCert is a stored certificate.
+type storedCert struct {
+	chainPEM []byte
+	leafDER  []byte // DER
+}
+
+func (c *Manager) loadStoredCert(ctx context.Context, magic *certmagic.Config, name string) *storedCert {
+	issuer := magic.Issuers[0].IssuerKey()
+	raw, err := c.storage.Load(ctx, certmagic.StorageKeys.SiteCert(issuer, name))
+	if err != nil {
+		return nil
+	}
+	if !c.storage.Exists(ctx, certmagic.StorageKeys.SitePrivateKey(issuer, name)) ||
+		!c.storage.Exists(ctx, certmagic.StorageKeys.SiteMeta(issuer, name)) {
+		return nil // it is just being written
+	}
+	block, _ := pem.Decode(raw)
+	if block == nil {
+		return nil
+	}
+	return &storedCert{raw, block.Bytes}
+}
+
+// RotateKeys gives up the certificates and their keys, since somebody else may have them,
+// and obtains fresh ones with fresh keys. Visitors get the old ones until then. The account at the authority goes, too.
+func (c *Manager) RotateKeys(ctx context.Context) error {
+	c.mu.Lock()
+	magic, names := c.magicConfig, c.order.hostNames()
+	c.mu.Unlock()
+	if magic == nil {
+		return nil
+	}
+	var errs error
+	for _, name := range names {
+		old := c.loadStoredCert(ctx, magic, name)
+		if old == nil {
+			continue // it is being obtained
+		}
+		if err := magic.RenewCertSync(ctx, name, true); err != nil {
+			errs = errors.Join(errs, err)
+			continue
+		}
+		if r, ok := magic.Issuers[0].(certmagic.Revoker); ok {
+			if err := r.Revoke(ctx, certmagic.CertificateResource{CertificatePEM: old.chainPEM}, acme.ReasonKeyCompromise); err != nil {
+				c.cfg.Logger.Warn("old certificate not revoked", "name", name, "err", err)
+			}
+		}
+	}
+	if issuer, ok := magic.Issuers[0].(*certmagic.ACMEIssuer); ok && errs == nil {
+		errs = c.deactivateAccounts(ctx, issuer)
+	}
+	c.reloadFromStorage(ctx)
+	return errs
+}

@@ -1,0 +1,333 @@
+package domain
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/localname"
+	"redhen/provision/p2p/netaddr"
+)
+
+const (
+	checkTimeout          = 30 * time.Second // one look, with all knocks
+	recordRefreshInterval = 10 * time.Minute // also when nothing changed: somebody may have meddled
+	maxProbeFailures      = 2                // knocks in vain, of a house that is in reach otherwise
+	maxAddrsPerBox        = 8
+	maxRetryDelay         = time.Hour // between two tries that fail
+)
+
+// Run looks after the name until ctx ends.
+func (d *Manager) Run(ctx context.Context) error {
+	for {
+		changed := d.cfg.Vault.CircleChanged()
+		d.pollSignup(ctx)
+		d.checkAndUpdate(ctx)
+		t := time.NewTimer(d.cfg.CheckInterval)
+		select {
+		case <-ctx.Done():
+			t.Stop()
+			return nil
+		case <-t.C:
+		case <-changed: // settings, houses; not at once: news come in swarms
+			select {
+			case <-ctx.Done():
+			case <-time.After(min(2*time.Second, d.cfg.CheckInterval)):
+			}
+			t.Stop()
+		}
+	}
+}
+
+func (d *Manager) checkAndUpdate(ctx context.Context) {
+	s, ok, err := d.Settings()
+	if err != nil || !ok || !d.isResponsible(ctx) {
+		d.resetHistory()
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	reachable := d.findReachableAddrs(ctx)
+	hosts := d.desiredHosts(s, reachable)
+	t := NoProblem
+	switch {
+	case len(hosts[0].Addrs) == 0:
+		t = ProblemNoHouseReachable // what the name server has may be right again soon
+	default:
+		t = d.updateRecords(ctx, s, hosts)
+	}
+	if t == NoProblem && d.isCompromisedSince(s.CredentialsSetAt) && s.Provider != ProviderManual {
+		t = ProblemTokenStolen
+	}
+	if t == NoProblem && d.resolvesElsewhere(ctx, s, hosts[0].Addrs) {
+		t = ProblemResolvesElsewhere
+	}
+	if ctx.Err() == nil {
+		d.publishReport(ctx, t)
+	}
+}
+
+// isResponsible reports whether this box looks after the name: the leader, or while there is
+// none the first of the boxes that reach each other. One that is out leaves it to those who stay.
+func (d *Manager) isResponsible(ctx context.Context) bool {
+	if !d.cfg.Roster().IsActive(d.cfg.Self) {
+		return false
+	}
+	isLeader, hasLeader := d.cfg.IsLeader(ctx)
+	if hasLeader {
+		return isLeader
+	}
+	for _, l := range d.cfg.PeerLinks() {
+		if l.State != p2p.LinkDown && l.Box < d.cfg.Self {
+			return false
+		}
+	}
+	return true
+}
+
+// resetHistory drops what was written, so that the next turn begins with writing.
+func (d *Manager) resetHistory() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.lastUpdate, d.lastFailure = dnsUpdate{}, updateFailure{}
+	clear(d.probeFailures)
+}
+
+// candidateAddrs are the addresses where a box may have its public door: those that the
+// whole internet can reach. In a circle on one machine loopback is the internet.
+func (d *Manager) candidateAddrs(box ident.BoxID) (list []netip.Addr) {
+	for _, a := range d.cfg.BoxAddrs(box) {
+		ip := a.Addr().Unmap().WithZone("")
+		if (netaddr.IsPublic(ip) || ip.IsLoopback()) && !slices.Contains(list, ip) && len(list) < maxAddrsPerBox {
+			list = append(list, ip)
+		}
+	}
+	return list
+}
+
+// findReachableAddrs knocks everywhere.
+func (d *Manager) findReachableAddrs(ctx context.Context) map[ident.BoxID][]netip.Addr {
+	var endpoints []endpoint
+	for _, b := range d.cfg.Roster().Members() {
+		for _, a := range d.candidateAddrs(b.ID) {
+			endpoints = append(endpoints, endpoint{b.ID, a})
+		}
+	}
+	for _, r := range d.cfg.Relays() {
+		endpoints = append(endpoints, endpoint{r.Box, r.Addr.Addr().Unmap()})
+	}
+	reachable := make([]bool, len(endpoints))
+	var wg sync.WaitGroup
+	for i, target := range endpoints {
+		wg.Go(func() { reachable[i] = d.probeEndpoint(ctx, target) })
+	}
+	wg.Wait()
+	found := map[ident.BoxID][]netip.Addr{}
+	for i, target := range endpoints {
+		if d.recordProbeResult(target, reachable[i]) {
+			found[target.box] = append(found[target.box], target.ip)
+		}
+	}
+	return found
+}
+
+// recordProbeResult lets a house that is in reach fail once.
+func (d *Manager) recordProbeResult(target endpoint, reachable bool) bool {
+	linked := target.box == d.cfg.Self
+	for _, l := range d.cfg.PeerLinks() {
+		linked = linked || l.Box == target.box && l.State != p2p.LinkDown
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	n, known := d.probeFailures[target]
+	switch {
+	case reachable:
+		d.probeFailures[target] = 0
+		return true
+	case known && linked && n+1 < maxProbeFailures:
+		d.probeFailures[target] = n + 1
+		return true
+	}
+	delete(d.probeFailures, target)
+	return false
+}
+
+// probeEndpoint knocks from here, unless it is here, and from some other houses.
+func (d *Manager) probeEndpoint(ctx context.Context, target endpoint) bool {
+	at := netip.AddrPortFrom(target.ip, d.cfg.HTTPSPort)
+	if target.box != d.cfg.Self && d.cfg.Probe(ctx, at, target.box) == nil {
+		return true
+	}
+	asked := 0
+	for _, l := range d.cfg.PeerLinks() {
+		if l.State == p2p.LinkDown || l.Box == target.box || asked == 3 {
+			continue
+		}
+		reachable, err := d.requestProbe(ctx, l.Box, target)
+		if err != nil {
+			d.cfg.Logger.Debug("knock not asked for", "box", l.Box.Short(), "err", err)
+			continue
+		}
+		if reachable {
+			return true
+		}
+		asked++
+	}
+	// Nobody else can tell: knock at our own door, from inside.
+	return asked == 0 && target.box == d.cfg.Self && d.cfg.Probe(ctx, at, target.box) == nil
+}
+
+// desiredHosts are the names and the addresses that they should have, the circle's first.
+// A house that is not reached from outside has the addresses of all that are.
+func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Addr) []HostRecord {
+	var all []netip.Addr
+	for _, addrs := range reachable {
+		all = append(all, addrs...)
+	}
+	all = sortedUniqueAddrs(all)
+	r := d.cfg.Roster()
+	hosts := []HostRecord{{s.Domain, all}}
+	labels := d.houseLabels(r)
+	for _, h := range r.Houses() {
+		var houseAddrs []netip.Addr
+		for _, b := range h.Boxes {
+			houseAddrs = append(houseAddrs, reachable[b]...)
+		}
+		if len(houseAddrs) == 0 {
+			houseAddrs = all
+		}
+		for _, label := range labels[h.ID] {
+			hosts = append(hosts, HostRecord{label + "." + s.Domain, sortedUniqueAddrs(houseAddrs)})
+		}
+	}
+	for _, label := range localname.LabelsFor(r).DepartedHouseLabels() {
+		hosts = append(hosts, HostRecord{Name: label + "." + s.Domain})
+	}
+	for _, h := range r.Houses() { // what a house has left to a site: its records would stand before the wildcard
+		for _, label := range localname.LabelsFor(r).HouseLabels(h.ID) {
+			if !slices.Contains(labels[h.ID], label) {
+				hosts = append(hosts, HostRecord{Name: label + "." + s.Domain})
+			}
+		}
+	}
+	if d.usesWildcard(s) {
+		hosts = append(hosts, HostRecord{"*." + s.Domain, d.wildcardAddrs(reachable, all)})
+	}
+	slices.SortFunc(hosts[1:], func(a, b HostRecord) int { return strings.Compare(a.Name, b.Name) })
+	return hosts
+}
+
+// wildcardAddrs leaves out the doors of houses that rest, while there are others: what a door passes on takes its line, too.
+func (d *Manager) wildcardAddrs(reachable map[ident.BoxID][]netip.Addr, all []netip.Addr) (list []netip.Addr) {
+	for box, addrs := range reachable {
+		if !d.cfg.IsTrafficExhausted(box) {
+			list = append(list, addrs...)
+		}
+	}
+	if len(list) == 0 {
+		return all
+	}
+	return sortedUniqueAddrs(list)
+}
+
+func sortedUniqueAddrs(list []netip.Addr) []netip.Addr {
+	list = slices.Clone(list)
+	slices.SortFunc(list, netip.Addr.Compare)
+	return slices.Compact(list)
+}
+
+// updateRecords has the provider point the names, when something changed. What failed is tried
+// again after a while, which grows; other settings are tried at once.
+func (d *Manager) updateRecords(ctx context.Context, s Settings, hosts []HostRecord) Problem {
+	d.mu.Lock()
+	last, failed := d.lastUpdate, d.lastFailure
+	d.mu.Unlock()
+	now := d.cfg.Now()
+	same := reflect.DeepEqual(last.hosts, hosts) && reflect.DeepEqual(last.settings, s)
+	switch {
+	case same && now.Sub(last.updatedAt) < recordRefreshInterval:
+		return NoProblem
+	case now.Before(failed.retryAt) && reflect.DeepEqual(failed.settings, s):
+		return failed.problem
+	}
+	err := d.cfg.NewProvider(s).SetAddresses(ctx, slices.Concat(hosts, obsoleteHosts(last, s, hosts)), s.recordTTL())
+	if err != nil {
+		d.cfg.Logger.Warn("name not pointed", "name", s.Domain, "err", err)
+		return d.recordFailure(err, s, same)
+	}
+	d.cfg.Logger.Info("name pointed", "name", s.Domain, "at", hosts[0].Addrs)
+	d.mu.Lock()
+	d.lastUpdate, d.lastFailure = dnsUpdate{hosts, s, now}, updateFailure{}
+	d.mu.Unlock()
+	return NoProblem
+}
+
+// updateFailure is a write that did not succeed.
+type updateFailure struct {
+	settings   Settings
+	retryDelay time.Duration // before the next try
+	retryAt    time.Time     // of that try
+	problem    Problem
+}
+
+// recordFailure notes a failure; right: what the provider has was right when it was last asked.
+func (d *Manager) recordFailure(err error, s Settings, upToDate bool) Problem {
+	f := updateFailure{settings: s, problem: ProblemUpdateFailed}
+	if errors.Is(err, ErrTokenRejected) {
+		f.problem = ProblemTokenRejected
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f.retryDelay = min(max(2*d.lastFailure.retryDelay, d.cfg.CheckInterval), maxRetryDelay)
+	if rateLimit, ok := errors.AsType[*RateLimitError](err); ok {
+		f.retryDelay = rateLimit.RetryAfter
+		if upToDate {
+			f.problem = NoProblem
+		}
+	}
+	f.retryAt = d.cfg.Now().Add(f.retryDelay)
+	d.lastFailure = f
+	return f.problem
+}
+
+// obsoleteHosts are names that were pointed last and are none any more, since their house is
+// called otherwise; without addresses, so that the provider forgets them.
+func obsoleteHosts(last dnsUpdate, s Settings, hosts []HostRecord) (list []HostRecord) {
+	for _, old := range last.hosts {
+		if last.settings.Domain == s.Domain && !slices.ContainsFunc(hosts, func(h HostRecord) bool { return h.Name == old.Name }) {
+			list = append(list, HostRecord{Name: old.Name})
+		}
+	}
+	return list
+}
+
+// isCompromisedSince reports whether a box was stolen, or has parted, that knew what was set at the time.
+func (d *Manager) isCompromisedSince(ms int64) bool {
+	for _, b := range d.cfg.Roster().Boxes() {
+		if b.Status.IsLockedOut() && b.Until > ms {
+			return true
+		}
+	}
+	return false
+}
+
+// resolvesElsewhere reports whether the name has addresses, and none of them is ours.
+func (d *Manager) resolvesElsewhere(ctx context.Context, s Settings, ours []netip.Addr) bool {
+	got, err := d.cfg.LookupIP(ctx, s.Domain)
+	if err != nil && s.Provider != ProviderManual {
+		return false // this box has no resolver, or records are new
+	}
+	for _, a := range got {
+		if slices.Contains(ours, a.Unmap()) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,234 @@
+package domain
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// fakeDeSEC plays desec.io as its documentation describes it: one account, which begins when
+// its mail is opened.
+type fakeDeSEC struct {
+	confirmed, requiresTwoFactor bool
+	email, password              string
+	domains                      []string
+	loginCount                   int
+	writeCount, readCount        int
+	rrSets                       []desecRRSet
+	retryAfterHeader             string // Retry-After of its next answers; empty: it answers
+}
+
+func (o *fakeDeSEC) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	respond := func(code int, text string) { w.WriteHeader(code); io.WriteString(w, text) }
+	if o.retryAfterHeader != "" {
+		w.Header().Set("Retry-After", o.retryAfterHeader)
+		respond(429, "")
+		return
+	}
+	body, _ := io.ReadAll(r.Body)
+	var in struct {
+		Email, Password, Domain string
+		Captcha                 captchaSolution
+	}
+	json.Unmarshal(body, &in) // a list is none of these
+	token := strings.TrimPrefix(r.Header.Get("Authorization"), "Token ")
+	switch r.Method + " " + r.URL.Path {
+	case "POST /captcha/":
+		respond(201, `{"id":"p1","challenge":"iVBORw0KGgo="}`)
+	case "POST /auth/":
+		switch {
+		case in.Captcha != captchaSolution{"p1", "12H45"}:
+			respond(400, `{"captcha":{"non_field_errors":["CAPTCHA could not be validated."]}}`)
+		case !strings.Contains(in.Email, "@"):
+			respond(400, `{"email":["Enter a valid email address."]}`)
+		case in.Domain == "foxes.dedyn.io":
+			respond(400, `{"domain":["This domain name is unavailable."]}`)
+		default:
+			o.email, o.password, o.domains = in.Email, in.Password, []string{in.Domain}
+			respond(202, "{}")
+		}
+	case "POST /auth/login/":
+		if o.loginCount++; !o.confirmed || in.Email != o.email || in.Password != o.password {
+			respond(403, "{}")
+			return
+		}
+		respond(200, `{"token":"login"}`)
+	case "POST /auth/tokens/":
+		if token != "login" || o.requiresTwoFactor {
+			respond(403, "{}")
+			return
+		}
+		respond(201, `{"token":"kept"}`)
+	case "GET /domains/hens.dedyn.io/":
+		if token != "kept" || len(o.domains) == 0 {
+			respond(404, "{}")
+			return
+		}
+		respond(200, `{"name":"hens.dedyn.io","minimum_ttl":60}`)
+	case "GET /domains/hens.dedyn.io/rrsets/":
+		o.readCount++
+		list := []desecRRSet{}
+		for _, s := range o.rrSets {
+			if s.Type == r.URL.Query().Get("type") {
+				list = append(list, s)
+			}
+		}
+		json.NewEncoder(w).Encode(list)
+	case "PATCH /domains/hens.dedyn.io/rrsets/":
+		o.writeCount++
+		json.Unmarshal(body, &o.rrSets)
+	default:
+		respond(204, "")
+	}
+}
+
+func (w *testEnv) newSignupManager(api string) *Manager {
+	d := w.newManager(w.boxes[0])
+	d.cfg.DeSECURL, d.cfg.SignupFile = api, filepath.Join(w.t.TempDir(), "wish")
+	return d
+}
+
+// Rule: a free name needs a mail address, a look at a picture and one press in a mail.
+// Nobody sees a token, and a box that restarts in between goes on.
+func TestSignup_CompletesAfterConfirmation(t *testing.T) {
+	o := &fakeDeSEC{}
+	srv := httptest.NewServer(o)
+	defer srv.Close()
+	w := newTestEnv(t)
+	d := w.newSignupManager(srv.URL)
+	captcha, err := d.NewCaptcha(t.Context())
+	if err != nil || captcha.ID != "p1" || len(captcha.PNG) != 8 {
+		t.Fatalf("%+v, %v", captcha, err)
+	}
+	for _, c := range []struct {
+		f    SignupRequest
+		want string
+	}{
+		{SignupRequest{"hens", "anna@example.org", "p1", "x"}, "letters"},
+		{SignupRequest{"hens", "anna", "p1", "12H45"}, "email"},
+		{SignupRequest{"foxes", "anna@example.org", "p1", "12H45"}, "taken"},
+		{SignupRequest{"the hens", "anna@example.org", "p1", "12H45"}, "no-name"},
+	} {
+		var got *SettingError
+		if err := d.StartSignup(t.Context(), c.f); !errors.As(err, &got) || got.code != c.want {
+			t.Errorf("%+v: %v, want %q", c.f, err, c.want)
+		}
+	}
+	if _, ok := d.PendingSignup(); ok {
+		t.Error("a refused wish is kept")
+	}
+	if err := d.StartSignup(t.Context(), SignupRequest{" Hens ", "anna@example.org ", "p1", " 12H45"}); err != nil {
+		t.Fatal(err)
+	}
+	d.pollSignup(t.Context())
+	if _, set, _ := d.Settings(); set || o.loginCount != 1 {
+		t.Errorf("set before the mail was opened, or %d log-ins", o.loginCount)
+	}
+	o.confirmed = true
+	restarted := w.newManager(w.boxes[0]) // the box restarted
+	restarted.cfg.DeSECURL, restarted.cfg.SignupFile = srv.URL, d.cfg.SignupFile
+	restarted.pollSignup(t.Context())
+	s, set, err := restarted.Settings()
+	if err != nil || !set || s.Domain != "hens.dedyn.io" || s.Token != "kept" || s.Email != "anna@example.org" {
+		t.Errorf("%+v, %v, %v", s, set, err)
+	}
+	if _, ok := restarted.PendingSignup(); ok {
+		t.Error("the wish stands after it came true")
+	}
+}
+
+// Rule: a mail that nobody opens is said, and desec.io is left alone.
+func TestSignup_ExpiresWithoutConfirmation(t *testing.T) {
+	w := newTestEnv(t)
+	d := w.newSignupManager("http://127.0.0.1:1") // nobody is asked any more
+	if err := d.saveSignup(&PendingSignup{Domain: "hens.dedyn.io", Email: "a@b.c", StartedAt: time.Now().Add(-signupLinkLifetime - time.Minute)}); err != nil {
+		t.Fatal(err)
+	}
+	if got, ok := d.PendingSignup(); !ok || !got.Expired {
+		t.Errorf("%+v, %v", got, ok)
+	}
+	if d.pollSignup(t.Context()); !d.lastSignupPoll.IsZero() {
+		t.Error("asked for a link that is good no more")
+	}
+	if err := d.ClearSignup(); err != nil {
+		t.Fatal(err)
+	}
+	if _, ok := d.PendingSignup(); ok {
+		t.Error("it stands")
+	}
+}
+
+// Rule: an account that somebody has does as well; one that asks for more than a password
+// is said to.
+func TestUseExistingAccount_CreatesToken(t *testing.T) {
+	o := &fakeDeSEC{confirmed: true, email: "anna@example.org", password: "w", domains: []string{"hens.dedyn.io"}}
+	srv := httptest.NewServer(o)
+	defer srv.Close()
+	d := newTestEnv(t).newSignupManager(srv.URL)
+	var got *SettingError
+	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "wrong"); !errors.As(err, &got) || got.code != "login" {
+		t.Errorf("a wrong password: %v", err)
+	}
+	o.requiresTwoFactor = true
+	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "w"); !errors.As(err, &got) || got.code != "two-steps" {
+		t.Errorf("an account with a second proof: %v", err)
+	}
+	o.requiresTwoFactor = false
+	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "w"); err != nil {
+		t.Error(err)
+	}
+	if s, _, _ := d.Settings(); s.Token != "kept" {
+		t.Errorf("%+v", s)
+	}
+}
+
+// Rule: desec.io takes 300 writes a day; what is right there already is not written again.
+func TestDeSECProvider_SkipsUnchangedRecords(t *testing.T) {
+	o := &fakeDeSEC{domains: []string{"hens.dedyn.io"}}
+	srv := httptest.NewServer(o)
+	defer srv.Close()
+	p := &desecProvider{"hens.dedyn.io", "kept", srv.URL}
+	hosts := []HostRecord{{"hens.dedyn.io", []netip.Addr{testAddr(1), testAddr(2)}}, {"oak.hens.dedyn.io", nil}}
+	for range 3 {
+		if err := p.SetAddresses(t.Context(), hosts, time.Minute); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if o.writeCount != 1 || len(o.rrSets) != 1 {
+		t.Errorf("%d writes of %+v, want one of what is new", o.writeCount, o.rrSets)
+	}
+	o.retryAfterHeader = "90"
+	var rateLimit *RateLimitError
+	if err := p.SetAddresses(t.Context(), hosts, time.Minute); !errors.As(err, &rateLimit) || rateLimit.RetryAfter != 90*time.Second {
+		t.Errorf("told to wait: %v", err)
+	}
+}
+
+// Rule: a provider that refuses is not asked every twenty seconds, and one that says how long
+// it wants to be left alone is.
+func TestManager_BacksOffAfterFailures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestEnv(t)
+		w.setDomain()
+		w.reachable[testAddr(1)] = true
+		w.providerErr = errors.New("no route")
+		d := w.newManager(w.boxes[0])
+		w.runFor(d, 3*time.Hour)
+		if w.updateAttempts < 8 || w.updateAttempts > 12 {
+			t.Errorf("asked %d times in three hours of failures", w.updateAttempts)
+		}
+		w.updateAttempts, w.providerErr = 0, &RateLimitError{2 * time.Hour}
+		w.runFor(d, 4*time.Hour)
+		if w.updateAttempts < 2 || w.updateAttempts > 3 {
+			t.Errorf("asked %d times in four hours, told to wait for two", w.updateAttempts)
+		}
+	})
+}

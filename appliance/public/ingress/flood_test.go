@@ -1,0 +1,81 @@
+package ingress
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net"
+	"testing"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/wire"
+)
+
+// pipeStream is a stream within this process.
+type pipeStream struct{ net.Conn }
+
+func (p pipeStream) CloseWrite() error { return nil }
+func (p pipeStream) Reset() error      { return p.Close() }
+
+// exchangeFloodReport has a relay tell a box of a flood.
+func exchangeFloodReport(t *testing.T, f FloodReport, record func(context.Context, FloodReport) error) (sendErr, handleErr error) {
+	a, b := net.Pipe()
+	ended := make(chan error, 1)
+	sendErr = SendFloodReport(t.Context(), func(context.Context, ident.BoxID, string) (p2p.Stream, error) {
+		go func() { ended <- HandleFloodReport(t.Context(), pipeStream{b}, record) }()
+		return pipeStream{a}, nil
+	}, testKey(t, 1).BoxID(), f)
+	return sendErr, <-ended
+}
+
+// Rule: a relay learns whether a box wrote down what it told.
+func TestSendFloodReport_ReturnsWhetherRecorded(t *testing.T) {
+	var recorded []int
+	record := func(_ context.Context, f FloodReport) error { recorded = append(recorded, f.Refused); return nil }
+	if sendErr, handleErr := exchangeFloodReport(t, FloodReport{Refused: 200}, record); sendErr != nil || handleErr != nil {
+		t.Errorf("told: %v, %v", sendErr, handleErr)
+	}
+	if sendErr, handleErr := exchangeFloodReport(t, FloodReport{}, record); !errors.Is(sendErr, errFloodNotRecorded) || handleErr == nil {
+		t.Errorf("told of nobody: %v, %v", sendErr, handleErr)
+	}
+	if len(recorded) != 1 || recorded[0] != 200 {
+		t.Errorf("noted %v", recorded)
+	}
+	errPartitioned := errors.New("apart")
+	if sendErr, handleErr := exchangeFloodReport(t, FloodReport{Refused: 200}, func(context.Context, FloodReport) error { return errPartitioned }); !errors.Is(sendErr, errFloodNotRecorded) || !errors.Is(handleErr, errPartitioned) {
+		t.Errorf("told a box that is apart: %v, %v", sendErr, handleErr)
+	}
+}
+
+// recordingStream is a stream on which all was said beforehand.
+type recordingStream struct {
+	pipeStream
+	input  *bytes.Reader
+	output bytes.Buffer
+}
+
+func (p *recordingStream) Read(b []byte) (int, error)  { return p.input.Read(b) }
+func (p *recordingStream) Write(b []byte) (int, error) { return p.output.Write(b) }
+
+func FuzzTold(f *testing.F) {
+	var good bytes.Buffer
+	if err := wire.Write(&good, floodMessage{200}); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(good.Bytes())
+	f.Add([]byte{0, 0, 0, 3, 0xa1, 1, 0x20})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		a, _ := net.Pipe()
+		p := &recordingStream{pipeStream: pipeStream{a}, input: bytes.NewReader(b)}
+		recorded := 0
+		err := HandleFloodReport(t.Context(), p, func(_ context.Context, f FloodReport) error { recorded = f.Refused; return nil })
+		if (err == nil) != (recorded > 0) || recorded > maxRefusedCount {
+			t.Errorf("noted %d, %v", recorded, err)
+		}
+		var reply acceptReply
+		if wire.Read(&p.output, 16, &reply) != nil || reply.OK != (err == nil) {
+			t.Errorf("answered %+v to %v", reply, err)
+		}
+	})
+}

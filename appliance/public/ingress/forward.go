@@ -1,0 +1,184 @@
+package ingress
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/wire"
+)
+
+const (
+	maxForwardHeaderSize = 512 // bytes
+	forwardTimeout       = 3 * time.Second
+	copyBufferSize       = 16 << 10
+)
+
+// MaxForwardAttempts is to how many boxes of a Route a door tries to bring a visitor.
+const MaxForwardAttempts = 4
+
+// forwardHeader is what a door says to the box that serves, before the client's bytes.
+type forwardHeader struct {
+	ClientAddr      string `cbor:"1,keyasint"` // the client's address and port
+	ServerName      string `cbor:"2,keyasint"`
+	IsACMEChallenge bool   `cbor:"3,keyasint,omitempty"`
+}
+
+type acceptReply struct {
+	OK bool `cbor:"1,keyasint"`
+}
+
+// errNotAccepted says that the box does not serve the name now.
+var errNotAccepted = errors.New("ingress: the box does not serve that name now")
+
+// orderBoxes puts the box that served a visitor last before others that are as good.
+func (d *Proxy) orderBoxes(from netip.Addr, r Route) []ident.BoxID {
+	boxes := slices.Clone(r.Boxes)
+	preferred := boxes
+	if r.NumPreferred > 0 {
+		preferred = boxes[:r.NumPreferred]
+	}
+	if i := slices.Index(preferred, d.affinity.lookup(from)); i > 0 {
+		previous := preferred[i]
+		copy(preferred[1:], preferred[:i])
+		preferred[0] = previous
+	}
+	return boxes
+}
+
+// forward brings a client to the first box that takes it.
+func (d *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h clientHello, r Route) {
+	boxes := d.orderBoxes(from.Addr(), r)
+	for _, box := range boxes[:min(len(boxes), MaxForwardAttempts)] {
+		if box == d.self {
+			if d.cfg.LocalListener != nil && d.cfg.LocalListener.serveLocal(ctx, newReplayConn(c, h.rawBytes), from, h) {
+				return
+			}
+			continue
+		}
+		if d.cfg.OpenStream == nil {
+			continue
+		}
+		release, ok := d.limiter.acquireBoxConn(box, r.IsSite)
+		if !ok {
+			continue
+		}
+		s, err := d.openForwardStream(ctx, box, from, h)
+		if err != nil {
+			release()
+			d.cfg.Logger.Debug("visitor not taken", "box", box.Short(), "err", err)
+			continue
+		}
+		d.affinity.record(from.Addr(), box)
+		if d.cfg.Throttle != nil {
+			s = throttledStream{s, func(n int) error { return d.cfg.Throttle(ctx, from.Addr(), n, r.IsSite) }}
+		}
+		copyBothWays(c, s, d.cfg.Limits.IdleTimeout)
+		release()
+		return
+	}
+}
+
+// openForwardStream opens a stream to a box that serves, and sends what was heard so far.
+func (d *Proxy) openForwardStream(ctx context.Context, box ident.BoxID, from netip.AddrPort, h clientHello) (p2p.Stream, error) {
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	defer cancel()
+	s, err := d.cfg.OpenStream(ctx, box, ForwardProtocol)
+	if err != nil {
+		return nil, err
+	}
+	s.SetDeadline(time.Now().Add(forwardTimeout))
+	var reply acceptReply
+	err = wire.Write(s, forwardHeader{from.String(), h.serverName, h.isACMEChallenge()})
+	if err == nil {
+		err = wire.Read(s, 16, &reply)
+	}
+	if err == nil && !reply.OK {
+		err = errNotAccepted
+	}
+	if err == nil {
+		_, err = s.Write(h.rawBytes)
+	}
+	if err != nil {
+		s.Reset()
+		return nil, fmt.Errorf("pass to %s: %w", box.Short(), err)
+	}
+	s.SetDeadline(time.Time{})
+	return s, nil
+}
+
+// throttledStream is a stream whose bytes wait for their turn.
+type throttledStream struct {
+	p2p.Stream
+	throttle func(n int) error
+}
+
+func (c throttledStream) Read(b []byte) (int, error) {
+	n, err := c.Stream.Read(b)
+	if n > 0 {
+		err = cmp.Or(c.throttle(n), err)
+	}
+	return n, err
+}
+
+// halfCloser is one end that can be closed for writing alone.
+type halfCloser interface {
+	io.ReadWriteCloser
+	CloseWrite() error
+	SetDeadline(time.Time) error
+}
+
+// copyBothWays copies both ways until both have ended, one breaks, or no byte came for long.
+func copyBothWays(client net.Conn, s p2p.Stream, idle time.Duration) {
+	c, ok := client.(halfCloser)
+	if !ok {
+		c = fullCloseConn{client}
+	}
+	var wg sync.WaitGroup
+	abort := func() { s.Reset(); client.Close() }
+	wg.Go(func() { copyOneWay(s, c, idle, abort) })
+	copyOneWay(c, s, idle, abort)
+	wg.Wait()
+	s.Close()
+}
+
+// fullCloseConn is a connection that cannot be closed for writing alone.
+type fullCloseConn struct{ net.Conn }
+
+func (w fullCloseConn) CloseWrite() error { return w.Close() }
+
+// copyOneWay copies one way. Every byte gives both ends more time.
+func copyOneWay(to, from halfCloser, idle time.Duration, abort func()) {
+	buf := make([]byte, copyBufferSize)
+	for {
+		until := time.Now().Add(idle)
+		from.SetDeadline(until)
+		n, err := from.Read(buf)
+		if n > 0 {
+			to.SetDeadline(time.Now().Add(idle))
+			if _, err := to.Write(buf[:n]); err != nil {
+				abort()
+				return
+			}
+		}
+		switch {
+		case errors.Is(err, io.EOF):
+			if to.CloseWrite() != nil {
+				abort()
+			}
+			return
+		case err != nil:
+			abort()
+			return
+		}
+	}
+}

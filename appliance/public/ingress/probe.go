@@ -1,0 +1,80 @@
+package ingress
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"math/big"
+	"net"
+	"net/netip"
+	"time"
+
+	"redhen/provision/ident"
+)
+
+// A knock finds out whether a box's public door is reached at an address: a handshake
+// of TLS for a name that nobody has, which the door answers with the box's own key.
+const (
+	probeServerName = "knock.redhen.invalid"
+	probeTimeout    = 5 * time.Second
+)
+
+// ErrWrongServer says that something else answers at the address.
+var ErrWrongServer = errors.New("ingress: another one answers there")
+
+type probeServer struct{ tlsConfig *tls.Config }
+
+// newProbeServer makes the certificate that proves the key, for as long as the program runs.
+func newProbeServer(key ident.Key) (*probeServer, error) {
+	private := ed25519.NewKeyFromSeed(key.Seed())
+	serial, err := rand.Int(rand.Reader, big.NewInt(1<<62))
+	if err != nil {
+		return nil, fmt.Errorf("ingress: %w", err)
+	}
+	t := &x509.Certificate{SerialNumber: serial, DNSNames: []string{probeServerName}, NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<33, 0)}
+	der, err := x509.CreateCertificate(nil, t, t, private.Public(), private)
+	if err != nil {
+		return nil, fmt.Errorf("ingress: %w", err)
+	}
+	return &probeServer{&tls.Config{
+		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
+		Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}},
+	}}, nil
+}
+
+func (k *probeServer) serveProbe(ctx context.Context, c net.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	tls.Server(c, k.tlsConfig).HandshakeContext(ctx) // whoever knocked sees how it went
+}
+
+// Probe returns nil when the box's public door answers at an address.
+func Probe(ctx context.Context, addr netip.AddrPort, box ident.BoxID) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var d net.Dialer
+	c, err := d.DialContext(ctx, "tcp", addr.String())
+	if err != nil {
+		return fmt.Errorf("knock at %s: %w", addr, err)
+	}
+	defer c.Close()
+	client := tls.Client(c, &tls.Config{
+		ServerName: probeServerName, MinVersion: tls.VersionTLS13,
+		InsecureSkipVerify: true, // the key is looked at instead
+		VerifyConnection: func(s tls.ConnectionState) error {
+			key, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
+			if !ok || !key.Equal(box.PublicKey()) {
+				return ErrWrongServer
+			}
+			return nil
+		},
+	})
+	if err := client.HandshakeContext(ctx); err != nil {
+		return fmt.Errorf("knock at %s: %w", addr, err)
+	}
+	return nil
+}

@@ -1,0 +1,20 @@
+package appliance
+
+import (
+	"path/filepath"
+
+	"redhen/provision/statedir"
+)
+
+func isPublicDHTEnabled(dir string) bool {
+	return readToggle(filepath.Join(dir, statedir.PublicDHTSwitchFile))
+}
+
+// SetPublicDHTEnabled switches the help of strangers on or off, for good.
+func (a *Appliance) SetPublicDHTEnabled(on bool) error {
+	if err := writeToggle(filepath.Join(a.cfg.Dir, statedir.PublicDHTSwitchFile), on); err != nil {
+		return err
+	}
+	a.host.SetDHTFallback(on)
+	return nil
+}

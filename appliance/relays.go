@@ -1,0 +1,50 @@
+package appliance
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/p2p/addrbook"
+	"redhen/provision/statedir"
+)
+
+func loadRentedRelays(dir string, log *slog.Logger) (list []addrbook.RentedRelay) {
+	b, err := atomicfile.ReadWithBackup(filepath.Join(dir, statedir.RelaysFile), 4<<10)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("list of relays unreadable, taken for empty", "err", err)
+	}
+	for line := range strings.Lines(string(b)) {
+		r, err := addrbook.ParseRentedRelay(strings.TrimSpace(line))
+		if err != nil {
+			log.Warn("relay left out", "err", err)
+			continue
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+// RentedRelays returns the rented relays that a keeper named at the page.
+func (a *Appliance) RentedRelays() []addrbook.RentedRelay { return loadRentedRelays(a.cfg.Dir, a.log) }
+
+// SetRentedRelays has the circle reached through these rented relays, for good, beside those that the program was started with.
+func (a *Appliance) SetRentedRelays(relays []addrbook.RentedRelay) error {
+	var lines strings.Builder
+	for _, r := range relays {
+		lines.WriteString(r.String() + "\n")
+	}
+	if err := atomicfile.WriteWithBackup(filepath.Join(a.cfg.Dir, statedir.RelaysFile), []byte(lines.String())); err != nil {
+		return err
+	}
+	a.applyRelays()
+	return nil
+}
+
+func (a *Appliance) applyRelays() {
+	a.host.SetRentedRelays(slices.Concat(a.cfg.RentedRelays, a.RentedRelays()), a.circle.EncodedRosterChain)
+}

@@ -1,0 +1,93 @@
+package appliance
+
+import (
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"redhen/appliance/frontend/api"
+	"redhen/provision/statedir"
+)
+
+// Rule: the word to begin anew is followed now, also when it crosses a start that works. It never waits for a later day.
+func TestArchiveAndReset_TakesEffectDuringRetry(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	var calls atomic.Int32
+	s := serveInBackground(t, dir, func(c *Config) {
+		c.ListenSocket = func(dir string) (net.Listener, error) {
+			switch calls.Add(1) { // the second is the stand-in's
+			case 1:
+				return nil, errors.New("not yet")
+			case 3:
+				if err := api.NewClient(dir).Reset(t.Context()); err != nil {
+					t.Error(err)
+				}
+			}
+			return api.Listen(dir)
+		}
+	})
+	s.waitUntilOperational(t)
+	if keys, _ := filepath.Glob(filepath.Join(dir, statedir.PreResetDirPrefix+"*", statedir.KeyFile)); len(keys) != 1 {
+		t.Errorf("set aside: %q", keys)
+	}
+}
+
+// Rule: a box without its key is erased by its own note alone.
+func TestResetMarker_DoesNotEraseAnotherBox(t *testing.T) {
+	t.Parallel()
+	dir, id := newUsedStateDir(t)
+	removeFiles(t, dir, statedir.KeyFile, statedir.BackupKeyFile)
+	for i, marker := range [][]byte{nil, resetMarker("another"), resetMarker(id)} {
+		must(t, os.WriteFile(filepath.Join(dir, statedir.PendingResetFile), marker, 0o600))
+		must(t, finishPendingReset(dir, slog.New(slog.DiscardHandler)))
+		if _, err := os.Stat(filepath.Join(dir, statedir.ChunksDir)); (err != nil) != (i == 2) {
+			t.Errorf("its files after %q: %v", marker, err)
+		}
+	}
+}
+
+func TestFinishPendingArchive_IgnoresRegularFile(t *testing.T) {
+	dir := t.TempDir()
+	must(t, errors.Join(os.WriteFile(filepath.Join(dir, archiveStagingDir), nil, 0o600), os.Mkdir(filepath.Join(dir, statedir.ChunksDir), 0o700)))
+	must(t, finishPendingArchive(dir, slog.New(slog.DiscardHandler)))
+}
+
+func TestFinishPendingReset_DoesNotGlobDirectoryName(t *testing.T) {
+	top := t.TempDir()
+	dir := filepath.Join(top, "box[1]")
+	own, other := filepath.Join(dir, statedir.ChunksDir), filepath.Join(top, "box1", statedir.ChunksDir)
+	must(t, errors.Join(os.MkdirAll(own, 0o700), os.MkdirAll(other, 0o700), os.WriteFile(filepath.Join(dir, statedir.PendingResetFile), []byte(resetMarkerText), 0o600)))
+	must(t, finishPendingReset(dir, slog.New(slog.DiscardHandler)))
+	if left, _ := filepath.Glob(top + "/*/" + statedir.ChunksDir); len(left) != 1 || left[0] != other {
+		t.Errorf("left: %q, want %s", left, other)
+	}
+}
+
+// Rule: redhen reset is offered just where it reaches the box.
+func TestResetCommand_SuggestedOnlyWhenSocketWorks(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{statedir.LockFile, statedir.ControlSocket} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			must(t, errors.Join(os.MkdirAll(filepath.Join(dir, name, "x"), 0o700), os.WriteFile(filepath.Join(dir, statedir.ChunksDir), nil, 0o600)))
+			offered := func() bool {
+				_, err := api.NewClient(dir).Status(t.Context())
+				return strings.Contains(err.Error(), "redhen reset")
+			}
+			s := serveInBackground(t, dir)
+			if why := (<-s).DegradedReason; why.IsFixedByReset() || offered() || !strings.Contains(why.Detail, "/"+name) {
+				t.Fatalf("it is offered, or the cause is not named: %+v", why)
+			}
+			must(t, os.Rename(filepath.Join(dir, name), filepath.Join(t.TempDir(), name)))
+			waitUntil(t, "it is offered", offered)
+			must(t, api.NewClient(dir).Reset(t.Context()))
+			s.waitUntilOperational(t)
+		})
+	}
+}

@@ -1,0 +1,76 @@
+package appliance
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/seed"
+	"redhen/provision/statedir"
+	"redhen/raftnode"
+)
+
+// A box that is alone in its circle begins anew: Run says so, and what starts then is a
+// fresh box with another key, which can be claimed.
+func TestFactoryReset_RestartsAsUnclaimedBox(t *testing.T) {
+	dir := t.TempDir()
+	b := startBox(t, dir)
+	if err := b.FactoryReset(); err == nil {
+		t.Error("a fresh box begins anew")
+	}
+	b.createCircle(t)
+	old := b.BoxInfo().ID
+	if err := b.FactoryReset(); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case err := <-b.runResult:
+		if b.runResult <- nil; !errors.Is(err, raftnode.ErrRestartRequired) {
+			t.Errorf("Run: %v", err)
+		}
+	case <-time.After(testTimeout):
+		t.Fatal("the box does not end")
+	}
+	restarted := startBox(t, dir)
+	if now := restarted.BoxInfo(); now.Claimed || now.Circle != "" || now.ID == old {
+		t.Errorf("not fresh: %+v", now)
+	}
+	restarted.createCircle(t)
+}
+
+// Nothing of the old life is left, whatever a power cut has left of the removing; what
+// belongs to the computer stays.
+func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
+	dir := t.TempDir()
+	b := startBox(t, dir)
+	b.createCircle(t)
+	if err := errors.Join(b.SetPublicDHTEnabled(false), b.SetServeVisitors(false), os.MkdirAll(filepath.Join(dir, "update"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	b.stop(t)
+	data := seed.FileStore(filepath.Join(dir, statedir.SeedConfigFile))
+	retained := seed.Seed{TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens-at-home", Wifi: []seed.Wifi{{SSID: "Nest", Passphrase: "three brown hens"}}}
+	original := retained
+	original.CircleName, original.HouseName, original.KeeperLogin, original.PasswordReset.Requested = "Hens", "Mill Lane", "anna", true
+	if err := errors.Join(seed.Save(data, original), atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), []byte(resetMarkerText)), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the second time nothing is to be done
+		if err := finishPendingReset(dir, slog.New(slog.DiscardHandler)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := seed.Load(data); err != nil || !got.Equal(retained) {
+		t.Errorf("the card's settings: %+v, %v", got, err)
+	}
+	left, err := fs.Glob(os.DirFS(dir), "*")
+	if got := strings.Join(left, " "); err != nil || got != "lock redhen.sock seed.toml seed.toml.new update" {
+		t.Errorf("left: %q, %v", got, err)
+	}
+}

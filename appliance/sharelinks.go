@@ -1,0 +1,24 @@
+package appliance
+
+import (
+	"path/filepath"
+
+	"redhen/appliance/account"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/frontend/web"
+	"redhen/provision/statedir"
+)
+
+// newGuestConfig returns the links for people outside the circle.
+func (a *Appliance) newGuestConfig() web.ShareLinkConfig {
+	return web.ShareLinkConfig{
+		Links: sharelink.New(sharelink.Config{
+			Node: a.node, Spaces: a.spaceProvider(), Secrets: a.public.vault, Hasher: account.NewHasher(account.HashCost{}),
+			KnownPastTime: a.host.TimeLowerBound, RevocationsFile: filepath.Join(a.cfg.Dir, statedir.RevokedLinksFile), Logger: a.log,
+		}),
+		Shaper: a.public.shaper,
+	}
+}
+
+// ShareLinks returns those of the circle; nil at a box without pages.
+func (a *Appliance) ShareLinks() *sharelink.Manager { return a.shareLinks }

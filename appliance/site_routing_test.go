@@ -1,0 +1,35 @@
+package appliance
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"redhen/provision/ident"
+)
+
+// Rule: a site's houses come first, the nearest first; none whose keeper has switched it off; this box, a, has the last word.
+func TestBuildSiteRoute_PrefersReplicaHolders(t *testing.T) {
+	boxes := func(s string) (list []ident.BoxID) {
+		for _, b := range strings.Fields(s) {
+			list = append(list, ident.BoxID(b))
+		}
+		return list
+	}
+	for _, c := range []struct {
+		holders, hiders string
+		declines        bool
+		want            string // boxes, and how many of them are as good
+	}{
+		{"a c e", "", false, "[a c e b d f] 1"},
+		{"c e", "", false, "[c e a b d f] 2"},
+		{"b c d e", "", false, "[b c d a] 3"},
+		{"a c e", "c", true, "[e b d a] 1"},
+		{"a c e", "a b c d e f", true, "[a] 0"},
+	} {
+		r := buildSiteRoute(boxes("a b c d e f"), boxes(c.holders), boxes(c.hiders), c.declines)
+		if got := fmt.Sprint(r.Boxes, " ", r.NumPreferred); got != c.want || !r.IsSite {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}

@@ -1,0 +1,27 @@
+package appliance
+
+import (
+	"time"
+
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/health/status"
+	"redhen/provision/roster"
+)
+
+func (a *Appliance) newSplitManager() *circlesplit.Manager {
+	return circlesplit.New(circlesplit.Config{
+		Key: a.key, Node: a.node, Host: a.host, Circle: a.circle, Status: a.statusMonitor, SupportedLevel: a.guaranteedFormatLevel, Now: a.node.AgreedTime, Logger: a.log,
+	})
+}
+
+// SplitManager returns the part of this box that handles circle splits.
+func (a *Appliance) SplitManager() *circlesplit.Manager { return a.splitManager }
+
+// exclusionStatus tells the status whether this box has parted, or was called stolen.
+func (a *Appliance) exclusionStatus() *status.Departure {
+	self, _ := a.circle.LatestRoster().Box(a.id)
+	if !self.Status.IsLockedOut() {
+		return nil
+	}
+	return &status.Departure{Since: time.UnixMilli(self.Until), Stolen: self.Status == roster.StatusStolen}
+}

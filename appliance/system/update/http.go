@@ -1,0 +1,75 @@
+package update
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"syscall"
+
+	"redhen/appliance/i18n"
+	"redhen/images/update/bundle"
+	"redhen/images/update/selfupdate"
+	"redhen/images/update/slot"
+)
+
+// MaxFileSize bounds an update file, in bytes.
+const MaxFileSize = 300 << 20
+
+// DescribeError puts an error of Install into words: what happened, whether anything is
+// lost, and the one thing to do.
+func DescribeError(w *i18n.Translator, err error) string {
+	for _, row := range []struct {
+		err  error
+		code string // the text is "install.CODE"
+	}{
+		{bundle.ErrNotBundle, "no-file"},
+		{bundle.ErrUnsigned, "unsigned"},
+		{bundle.ErrBadSignature, "signer"},
+		{bundle.ErrNewerFormat, "newer"},
+		{bundle.ErrCorrupt, "damaged"},
+		{ErrWrongBoard, "board"},
+		{ErrOlderRelease, "older"},
+		{ErrAlreadyInstalled, "same"},
+		{ErrFormatLevelTooLow, "level"},
+		{ErrReleaseOnTrial, "on-trial"},
+		{slot.ErrFirmwareTooOld, "firmware"},
+		{selfupdate.ErrNoExec, "no-exec"},
+		{syscall.ENOSPC, "full"},
+		{ErrDownloadFailed, "address"},
+		{ErrOtherBoxUpdating, "not-now"},
+		{ErrInstallInProgress, "busy"},
+		{context.Canceled, "stopped"},
+	} {
+		if errors.Is(err, row.err) {
+			return w.Translate("install." + row.code)
+		}
+	}
+	return w.Translate("install.failed")
+}
+
+// UploadHandler takes an update by PUT from whoever allowed lets through, says in a sentence
+// what came of it, and the box restarts.
+func (u *Updater) UploadHandler(allowed func(http.ResponseWriter, *http.Request) bool) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		tr := i18n.ForRequest(r)
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		if !allowed(w, r) {
+			return
+		}
+		if r.Method != http.MethodPut {
+			w.Header().Set("Allow", http.MethodPut)
+			w.WriteHeader(http.StatusMethodNotAllowed)
+			fmt.Fprintln(w, tr.Translate("update.put"))
+			return
+		}
+		release, err := u.Install(r.Context(), http.MaxBytesReader(w, r.Body, MaxFileSize))
+		if err != nil {
+			u.cfg.Logger.Warn("update refused", "err", err)
+			w.WriteHeader(http.StatusUnprocessableEntity)
+			fmt.Fprintln(w, DescribeError(tr, err))
+			return
+		}
+		fmt.Fprintln(w, tr.Translate("update.done", "release", release.Release), tr.Translate("update.restarts"))
+	})
+}

@@ -1,0 +1,169 @@
+// Package hotspot is the network that a box opens itself, while it has no other: hostapd
+// makes it, and every name in it leads to the box, so that a phone opens the box's page
+// by itself. Nothing leads from it to the internet.
+package hotspot
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	nl80211 "github.com/mdlayher/wifi"
+	"golang.org/x/sync/errgroup"
+
+	"redhen/board/ifaddr"
+	"redhen/board/subprocess"
+	"redhen/board/wifi"
+)
+
+// Addresses of the network.
+const (
+	BoxIP           = "192.168.77.1" // of the box
+	prefixLenSuffix = "/24"
+	PortalURL       = "http://" + BoxIP + "/"
+)
+
+// Config says what to open. All but Password, Country and Logger are needed.
+type Config struct {
+	Iface       string
+	HostapdPath string // path of hostapd
+	ConfigDir   string // where its settings may be; only for us
+	SSID        string
+	Password    func() string // 8–63 bytes; nil or empty: it is open to everybody
+	Country     func() string // two letters; nil or empty: not known
+	Logger      *slog.Logger
+}
+
+// AccessPoint is the one that a box opens. It is a wifi.Hotspot.
+type AccessPoint struct{ cfg Config }
+
+var _ wifi.Hotspot = (*AccessPoint)(nil)
+
+// New returns a Network that is not open yet.
+func New(cfg Config) *AccessPoint {
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	for _, text := range []*func() string{&cfg.Password, &cfg.Country} {
+		if *text == nil {
+			*text = func() string { return "" }
+		}
+	}
+	return &AccessPoint{cfg: cfg}
+}
+
+// Name implements wifi.Hotspot.
+func (ap *AccessPoint) Name() string { return ap.cfg.SSID }
+
+// startTimeout is how long hostapd may take until the network is open.
+const startTimeout = 20 * time.Second
+
+// Run implements wifi.Hotspot.
+func (ap *AccessPoint) Run(ctx context.Context) error {
+	if err := os.MkdirAll(ap.cfg.ConfigDir, 0o700); err != nil {
+		return fmt.Errorf("open setup network: %w", err)
+	}
+	conf := filepath.Join(ap.cfg.ConfigDir, "setup.conf")
+	text, err := renderHostapdConfig(ap.cfg.Iface, ap.cfg.SSID, ap.cfg.Password(), ap.cfg.Country())
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(conf, text, 0o600); err != nil {
+		return fmt.Errorf("open setup network: %w", err)
+	}
+	c, err := subprocess.Start(ap.cfg.Logger, ap.cfg.HostapdPath, conf)
+	if err != nil {
+		return fmt.Errorf("open setup network: %w", err)
+	}
+	defer c.Stop()
+	if err := ap.waitUntilUp(ctx, c); err != nil {
+		return fmt.Errorf("open setup network: %w", err)
+	}
+	if err := ifaddr.Add(ap.cfg.Iface, BoxIP+prefixLenSuffix); err != nil {
+		return err
+	}
+	defer ifaddr.ClearIPv4(ap.cfg.Iface) // the interface may be gone
+	return ap.serve(ctx, c)
+}
+
+// serve gives out addresses and answers for names until ctx ends.
+func (ap *AccessPoint) serve(ctx context.Context, c *subprocess.Child) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return ServeDHCP(ctx, ap.cfg.Iface, netip.MustParseAddr(BoxIP)) })
+	group.Go(func() error { return serveDNS(ctx) })
+	group.Go(func() error {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-c.Exited():
+			return errors.New("setup network: hostapd ended")
+		}
+	})
+	return group.Wait()
+}
+
+// waitUntilUp waits until the network is open.
+func (ap *AccessPoint) waitUntilUp(ctx context.Context, c *subprocess.Child) error {
+	state := filepath.Join("/sys/class/net", ap.cfg.Iface, "operstate")
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for deadline := time.Now().Add(startTimeout); time.Now().Before(deadline); {
+		if b, err := os.ReadFile(state); err == nil && strings.TrimSpace(string(b)) == "up" {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-c.Exited():
+			return errors.New("hostapd ended at once")
+		case <-tick.C:
+		}
+	}
+	return errors.New("hostapd did not open it")
+}
+
+// NumClients implements wifi.Hotspot.
+func (ap *AccessPoint) NumClients() int {
+	c, err := nl80211.New()
+	if err != nil {
+		return 0
+	}
+	defer c.Close()
+	all, err := c.Interfaces()
+	if err != nil {
+		return 0
+	}
+	for _, i := range all {
+		if i.Name == ap.cfg.Iface {
+			clients, err := c.StationInfo(i)
+			if err != nil {
+				return 0 // nobody is on it
+			}
+			return len(clients)
+		}
+	}
+	return 0
+}
+
+// renderHostapdConfig is the file that tells hostapd what to open.
+func renderHostapdConfig(iface, ssid, password, country string) ([]byte, error) {
+	if n := len(password); n != 0 && (n < 8 || n > 63) || strings.ContainsAny(password, "\r\n\x00") {
+		return nil, errors.New("open setup network: a password has 8 to 63 characters")
+	}
+	b := &bytes.Buffer{}
+	fmt.Fprintf(b, "interface=%s\ndriver=nl80211\nssid2=%x\nhw_mode=g\nchannel=6\nieee80211n=1\nwmm_enabled=1\n", iface, ssid)
+	if country != "" {
+		fmt.Fprintf(b, "country_code=%s\n", country)
+	}
+	if password != "" {
+		fmt.Fprintf(b, "wpa=2\nwpa_key_mgmt=WPA-PSK\nrsn_pairwise=CCMP\nwpa_passphrase=%s\n", password)
+	}
+	return b.Bytes(), nil
+}

@@ -1,0 +1,43 @@
+package wifi
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+	"time"
+)
+
+// driverBindTimeout is how long after the kernel's start a chip may still wait for its driver.
+const driverBindTimeout = 30 * time.Second
+
+// driverReleasedChip reports whether a Raspberry Pi has a radio that its driver has let go, as that does when it finds
+// no firmware that runs (brcmf_sdio_firmware_callback); root is rooted at /.
+func driverReleasedChip(root fs.FS) bool {
+	const bus, broadcom = "sys/bus/sdio/", "0x02d0"
+	readText := func(name string) string { b, _ := fs.ReadFile(root, name); return strings.TrimSpace(string(b)) }
+	has := func(name string) bool { _, err := fs.Stat(root, name); return err == nil }
+	var uptime float64
+	if _, err := fmt.Sscan(readText("proc/uptime"), &uptime); err != nil || uptime < driverBindTimeout.Seconds() || !has(bus+"drivers/brcmfmac") {
+		return false
+	}
+	chips, _ := fs.Glob(root, bus+"devices/*:2") // the radio is the second function of its chip
+	for _, c := range chips {
+		if readText(path.Join(c, "vendor")) == broadcom && !has(path.Join(c, "driver")) {
+			return true
+		}
+	}
+	return false
+}
+
+// noFirmwareRadio is a Radio that was given up.
+type noFirmwareRadio struct{}
+
+var _ Radio = noFirmwareRadio{}
+
+func (noFirmwareRadio) Scan(context.Context) ([]ScanResult, error) { return nil, ErrNoFirmware }
+func (noFirmwareRadio) Join(Network, Security) error               { return ErrNoFirmware }
+func (noFirmwareRadio) Leave() error                               { return ErrNoFirmware }
+func (noFirmwareRadio) Link() (Link, error)                        { return Link{}, ErrNoFirmware }
+func (noFirmwareRadio) SetCountry(string) error                    { return ErrNoFirmware }

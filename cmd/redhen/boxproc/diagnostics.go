@@ -1,0 +1,58 @@
+package boxproc
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"redhen/appliance/health/status"
+)
+
+// LogTail are the last lines of a box's log. See LastLines.
+func LogTail(logFile string, lines int) string {
+	output, err := os.ReadFile(logFile)
+	if err != nil {
+		return err.Error()
+	}
+	return LastLines(string(output), lines)
+}
+
+// LastLines are the last lines of what a program said, shortened: what a test that failed
+// shows of each. The check is often read by its last screen alone.
+func LastLines(output string, lines int) string {
+	all := strings.Split(strings.TrimSpace(output), "\n")
+	all = all[max(0, len(all)-lines):]
+	for i, line := range all {
+		all[i] = shortenLogLine(line)
+	}
+	return strings.Join(all, "\n")
+}
+
+var logPrefixPattern = regexp.MustCompile(`^time=\S+T([0-9:.]+)\S* (level=INFO )?(msg=)?`)
+
+// shortenLogLine leaves of a line the time of day and what a screen has room for.
+func shortenLogLine(line string) string {
+	const maxLineLen = 200
+	line = logPrefixPattern.ReplaceAllString(line, "$1 ")
+	if len(line) > maxLineLen {
+		return line[:maxLineLen] + " …"
+	}
+	return line
+}
+
+// FormatStatus is a report in a few lines, for those who look for what went wrong.
+func FormatStatus(r status.Report) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "safe: %s. %s\n", r.Safe, r.SummaryText)
+	for _, h := range r.Houses {
+		fmt.Fprintf(&b, "  %s: %s; ", h.Name, h.Connection.Description)
+	}
+	for _, s := range r.Spaces {
+		fmt.Fprintf(&b, "\n  %s (complete in %s; %d of %d decide, %d writes in one house)", s.Description, strings.Join(s.Houses, ", "), s.VotingHouses, s.PlannedVotingHouses, s.UnreplicatedWrites)
+	}
+	for _, f := range r.Faults {
+		fmt.Fprintf(&b, "\n  %s: %s %v", f.Code, f.Description, f.Details)
+	}
+	return b.String()
+}

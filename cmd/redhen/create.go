@@ -1,0 +1,51 @@
+package main
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/api"
+)
+
+func (a *app) createCommand() *cobra.Command {
+	var f api.CreateCircleRequest
+	cmd := &cobra.Command{
+		Use: "create", Aliases: []string{"found"}, Short: "Begin a circle on a fresh box (also called found)", Args: cobra.NoArgs,
+		Annotations: stdinHelpAnnotation("the password"),
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if err := requireFlags(cmd, "circle", "house", "box", "keeper"); err != nil {
+				return err
+			}
+			if f.Keeper, err = a.promptKeeper(f.Keeper.Login); err != nil {
+				return err
+			}
+			if err := a.apiClient().CreateCircle(cmd.Context(), f); err != nil {
+				return err
+			}
+			return a.printDone("The circle %s began, with %s at %s. %s may log in. Invite a second house with: redhen invite box", f.Circle, f.Box, f.House, f.Keeper.Login)
+		},
+	}
+	cmd.Flags().StringVar(&f.Circle, "circle", "", "name of the circle")
+	a.addBoxIdentityFlags(cmd, &f.House, &f.Box, &f.Keeper.Login)
+	return cmd
+}
+
+func (a *app) addBoxIdentityFlags(cmd *cobra.Command, house, box, keeper *string) {
+	cmd.Flags().StringVar(house, "house", "", "name of the house that this box stands in")
+	cmd.Flags().StringVar(box, "box", "", "name of this box")
+	cmd.Flags().StringVar(keeper, "keeper", "", "name of the person who keeps this box")
+}
+
+// promptKeeper makes the keeper of a new box from the name that was typed, which may be
+// that of a person or a login name, and reads the password.
+func (a *app) promptKeeper(typed string) (api.KeeperCredentials, error) {
+	k := api.KeeperCredentials{Login: account.NormalizeLoginName(typed)}
+	if errors.Is(account.CheckLoginName(k.Login), account.ErrInvalidLoginName) {
+		k.Login, k.FullName = account.SuggestLoginName(typed), typed
+	}
+	var err error
+	k.Password, err = a.readPassword("Password for " + k.Login)
+	return k, err
+}

@@ -1,0 +1,87 @@
+//go:build bench
+
+package bench
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+// baselineServer is Go's file server, in the house of a box.
+type baselineServer struct {
+	processID
+	dir, baseURL string
+	httpClient   *http.Client
+}
+
+func newBaselineServer(t *testing.T, h houseNamespace) baselineServer {
+	self, err := os.Executable()
+	must(t, err)
+	p := baselineServer{dir: t.TempDir(), baseURL: fmt.Sprintf("http://%s:8081/", h.lanAddr), httpClient: newHTTPClient()}
+	p.processID = h.startProgram(t, self, "-serve", p.dir)
+	eventually(t, func() error { return httpGet(p.httpClient, p.baseURL, io.Discard) })
+	return p
+}
+
+// addFile returns what fetches the content from the server.
+func (p baselineServer) addFile(t *testing.T, content io.Reader) (fetch func()) {
+	f, err := os.CreateTemp(p.dir, "")
+	must(t, err)
+	defer f.Close()
+	_, err = io.Copy(f, content)
+	must(t, err)
+	return func() { must(t, httpGet(p.httpClient, p.baseURL+filepath.Base(f.Name()), io.Discard)) }
+}
+
+// compareLatency returns the usual time of an answer, which must have these words, and that of its bytes from the plain server.
+func (p baselineServer) compareLatency(t *testing.T, wantText string, request func(io.Writer) error) (latency, baseline time.Duration) {
+	var body bytes.Buffer
+	must(t, request(&body))
+	if !bytes.Contains(body.Bytes(), []byte(wantText)) {
+		t.Fatalf("an answer lacks %q: %.500s", wantText, body.Bytes())
+	}
+	return medianDuration(51, func() { must(t, request(io.Discard)) }), medianDuration(51, p.addFile(t, &body))
+}
+
+// TestLists_FolderListingLatency: a folder of 1,000 names, in the home network.
+func TestLists_FolderListingLatency(t *testing.T) {
+	requireTools(t)
+	c := newCircle(t, t.TempDir())
+	d, p := c.addUser(t, c.boxes[0], "mia").clientFor(c.boxes[0]), newBaselineServer(t, c.houses[0])
+	d.putMany(t, "notes", 1000, 1000, d.putFile)
+	time.Sleep(4 * time.Second) // the state is written
+	latency, baseline := p.compareLatency(t, "note 99.dat", func(w io.Writer) error { return d.davRequestNoBody("PROPFIND", "notes", w) })
+	printMeasurement("list_by_program", milliseconds(latency), "ms", milliseconds(baseline))
+	browser := d.newWebSession(t)
+	latency, baseline = p.compareLatency(t, "note 99.dat", func(w io.Writer) error { return httpGet(browser, d.folderPageURL("notes"), w) })
+	printMeasurement("list_by_page", milliseconds(latency), "ms", milliseconds(baseline))
+}
+
+// TestDownload_CPUTimePerGB: the processor's time for a GB in the home network, at the first read after a start and at the next.
+func TestDownload_CPUTimePerGB(t *testing.T) {
+	requireTools(t)
+	const size = 1e9
+	c := newCircle(t, t.TempDir())
+	b := c.boxes[0]
+	d, p := c.addUser(t, b, "mia").clientFor(b), newBaselineServer(t, b.houseNamespace)
+	baseline := p.cpuTimeDuring(t, p.addFile(t, randomData(size))).Seconds()
+	must(t, d.putFile("film", randomData(size)))
+	download := func(name string) {
+		eventually(t, func() error { return d.checkExists("film") })
+		printMeasurement(name, b.process().cpuTimeDuring(t, func() { must(t, d.davRequestNoBody(http.MethodGet, "film", io.Discard)) }).Seconds(), "s/GB", baseline)
+	}
+	b.Stop()
+	b.startProcess(t)
+	download("download_first")
+	download("download")
+	b.Stop()
+	t.Setenv("GODEBUG", "cpu.sha=off") // as on a Raspberry Pi 4
+	b.startProcess(t)
+	download("download_first_without_sha")
+}

@@ -1,0 +1,49 @@
+//go:build bench
+
+package bench
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// loopDisk is ext4 on a loop device, which counts what is really read and written.
+type loopDisk struct{ imagePath, mountPoint string }
+
+func newLoopDisk(t *testing.T) loopDisk {
+	c := loopDisk{filepath.Join(t.TempDir(), "image"), t.TempDir()}
+	runCommands(t, "truncate -s 32G %[1]s\nmkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0 %[1]s", c.imagePath)
+	c.mount(t)
+	t.Cleanup(func() { runCommands(t, "umount %s", c.mountPoint) })
+	return c
+}
+
+// mount mounts it as images/init has a card mounted.
+func (c loopDisk) mount(t *testing.T) {
+	runCommands(t, "mount -o loop,noatime,lazytime %s %s", c.imagePath, c.mountPoint)
+}
+
+// dropCaches has the system forget what it holds of the card in memory.
+func (c loopDisk) dropCaches(t *testing.T) {
+	runCommands(t, "umount %s", c.mountPoint)
+	c.mount(t)
+}
+
+func (c loopDisk) bytesRead(t *testing.T) float64    { return c.readByteCounter(t, 2) }
+func (c loopDisk) bytesWritten(t *testing.T) float64 { return c.readByteCounter(t, 6) }
+
+// readByteCounter reads a count of sectors (Linux, Documentation/block/stat.rst).
+func (c loopDisk) readByteCounter(t *testing.T, field int) float64 {
+	var dir syscall.Stat_t
+	must(t, syscall.Stat(c.mountPoint, &dir))
+	stat, err := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", dir.Dev>>8&0xfff, dir.Dev&0xff|dir.Dev>>12&^0xff))
+	must(t, err)
+	sectors, err := strconv.ParseFloat(strings.Fields(string(stat))[field], 64)
+	must(t, err)
+	return 512 * sectors
+}

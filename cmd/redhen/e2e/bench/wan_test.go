@@ -1,0 +1,54 @@
+package bench
+
+import (
+	"io"
+	"net"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Rule: the line has the delay, the rate and the queue that the figures name, and a silent house hears nothing.
+func TestWAN_AppliesDelayRateAndQueueLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := netip.MustParseAddr("8.1.0.1"), netip.MustParseAddr("8.1.0.2")
+		atA, wanA := net.Pipe()
+		atB, wanB := net.Pipe()
+		defer atA.Close()
+		defer atB.Close()
+		wan := NewWAN(map[netip.Addr]io.ReadWriter{a: wanA, b: wanB})
+		go wan.Run(t.Context())
+		packet := make([]byte, 1000) // 0.2 ms of the uplink
+		packet[0] = 0x45
+		copy(packet[16:], b.AsSlice())
+		burst := func(n int) (arrived int, last time.Duration) {
+			began := time.Now()
+			for range n {
+				atA.Write(packet)
+			}
+			atB.SetReadDeadline(began.Add(time.Second))
+			for ; ; arrived++ {
+				if _, err := atB.Read(make([]byte, 1500)); err != nil {
+					return arrived, last
+				}
+				last = time.Since(began)
+			}
+		}
+		want := func(what string, n, wanted int, after time.Duration) {
+			t.Helper()
+			if arrived, last := burst(n); arrived != wanted || last != after {
+				t.Errorf("%s: %d arrived, the last after %v; want %d after %v", what, arrived, last, wanted, after)
+			}
+		}
+		want("one packet", 1, 1, 50200*time.Microsecond)
+		want("more than the queue holds", 1000, 501, 150200*time.Microsecond)
+		wan.SetUnthrottled(true)
+		want("on a free line", 1000, 1000, 0)
+		wan.SetBlackholed(b, true)
+		want("to a silent house", 1, 0, 0)
+		if got := wan.BytesSent(a, b); got != 2002*1000 || wan.BytesSent(b, a) != 0 {
+			t.Errorf("counted %d bytes there and %d back", got, wan.BytesSent(b, a))
+		}
+	})
+}

@@ -1,0 +1,28 @@
+//go:build night
+
+package browser
+
+import "testing"
+
+// TestAlertSettings_ConfigureMailAndMetrics: Anna finds the page, gives her address, reads why a mailbox does not work, and gets a password for the figures.
+func TestAlertSettings_ConfigureMailAndMetrics(t *testing.T) {
+	mill, p := newTestBox(t, t.TempDir(), "mill"), newPhoneBrowser(t, "Anna", "")
+	p.createCircle(mill)
+	p.navigate(mill.URL() + "/me")
+	p.tap("How I am told")
+	p.waitForText("one when it is over")
+	p.checkPage("tell")
+	p.fillFields("mail", "anna at example.org")
+	p.tap("Tell me there")
+	p.waitForText("This is no mail address")
+	p.fillFields("mail", "anna@example.org")
+	p.tap("Tell me there")
+	p.waitForText("Your address is kept.", "cannot send mail yet")
+	p.fillFields("mail-from", "box@example.org", "mail-server", "smtps://"+mill.HTTPAddr, "mail-password", "corn")
+	p.tap("Try it, and keep it")
+	p.waitForText("The mail server does not answer.", "Nothing was changed.")
+	p.checkPage("tell-server")
+	p.tap("Make a password for the figures")
+	p.waitForText("shown only this once", "/metrics")
+	p.checkPage("tell-figures")
+}

@@ -1,0 +1,278 @@
+//go:build e2e
+
+package browser
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// checkAllKeeperPages looks at every page that a keeper has, at a circle with files in it.
+func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
+	p.t.Helper()
+	base := at.URL()
+	p.navigate(base + "/files")
+	p.waitForText("Nothing is here yet")
+	p.tap("New folder")
+	p.fillFields("folder", "Recipes")
+	p.tap("Make it")
+	p.waitForText("The folder “Recipes” is made.")
+	p.uploadTextFile("Apple cake.txt", "600 g apples\n200 g flour\n4 eggs from the brown hens\n")
+	p.uploadFiles([]string{writeTextFile(p.t, "Apple cake.txt", "500 g apples\n200 g flour\n3 eggs from the brown hens\n")})
+	p.waitForText("There was another “Apple cake.txt” here before. Both are kept")
+	p.checkPage("files-beside")
+	p.tap("Replace the older one")
+	p.waitForText("“Apple cake.txt” is the new one now.")
+	p.navigate(base + "/files/anna/Apple%20cake.txt")
+	p.waitForText("500 g apples", "Where is this file?", "Older versions")
+	p.checkPage("file")
+	p.navigate(base + "/files/anna?pick=Apple%20cake.txt")
+	p.waitForText("Tick what you mean")
+	p.checkPage("files-pick")
+	p.tap("Remove")
+	p.waitForText("is removed. It can come back for 30 days.")
+	p.checkPage("files-removed")
+	p.navigate(base + "/removed/anna")
+	p.waitForText("Apple cake.txt")
+	p.checkPage("removed")
+	p.tap("Remove for good")
+	p.waitForText("Remove “Apple cake.txt” for good?", "This frees")
+	p.checkPage("for-good")
+	p.tap("Leave it")
+	p.tap("Bring back")
+	p.waitForText("“Apple cake.txt” is back.")
+	p.checkDropUpload(base)
+	p.checkWebDAVConsistency(at)
+	p.checkKeyboardNavigation(base)
+	p.navigate(base + "/files/anna?q=apple")
+	p.waitForText("Found for “apple”")
+	p.checkPage("files-found")
+	p.visitAndCheckPage(base, "circle", "/circle", "Houses")
+	p.waitForText("Backed up in 2 houses.")
+	p.checkPrintLayout("circle-paper", 3)
+	p.visitAndCheckPage(base, "gone", "/circle/gone?box=Oak%20Street", "Gone for good", "gone for good")
+	p.createAndRevokeGift(base)
+	p.visitAndCheckPage(base, "drill", "/circle/drill", "plays dead for a minute")
+	p.visitAndCheckPage(base, "name", "/circle/name", "A free name")
+	p.visitAndCheckPage(base, "name-free", "/circle/name?way=desec", "Token of desec.io")
+	p.visitAndCheckPage(base, "name-server", "/circle/name?way=rfc2136", "Name of its key")
+	p.visitAndCheckPage(base, "returns", "/circle/home", "No box asks to come home")
+	p.visitAndCheckPage(base, "care", "/box/care", "Read everything again")
+	p.tap("Check it now")
+	p.waitForText("All is good.")
+	p.visitAndCheckPage(base, "me", "/me", "My phone and computer")
+	p.visitAndCheckPage(base, "box", "/box", "Room for the circle")
+	p.visitAndCheckPage(base, "forgot", "/forgot", "Ask a keeper")
+	p.visitAndCheckPage(base, "nothing", "/nothing", "There is nothing at this address.")
+	p.visitAndCheckPage(base, "trouble", "/files/anna/no-such-thing", "There is nothing of that name here.")
+	p.visitAndCheckPage(base, "help", "/circle/help?who=ben", "A new password for Ben Carter")
+	p.fillFields("password", annaPassword)
+	p.tap("Make the link")
+	p.waitForText("Let Ben Carter point")
+	p.checkPage("help-link")
+	link := p.scanQRCode()
+	p.checkConnectPages(base)
+	p.importCalendarAndContact(base)
+	p.visitAndCheckPage(base, "reset", strings.TrimPrefix(link, base), "Choose a new password")
+}
+
+// checkDropUpload uploads a file that is dropped onto the page.
+func (p *phoneBrowser) checkDropUpload(base string) {
+	p.t.Helper()
+	if p.noJS { // then it is chosen
+		return
+	}
+	p.navigate(base + "/files")
+	p.waitForText("Recipes")
+	evalJS[bool](p, `(() => { const files = new DataTransfer(); files.items.add(new File(["red hens"], "dropped.txt"));
+		return document.body.dispatchEvent(new DragEvent("drop", {dataTransfer: files, bubbles: true, cancelable: true})), true; })()`)
+	p.waitForText("“dropped.txt” is here.")
+	p.checkUploadSurvivesNavigation(base)
+}
+
+// checkUploadSurvivesNavigation goes to another page while photos are on their way, which all have one name: they
+// go on by themselves.
+func (p *phoneBrowser) checkUploadSurvivesNavigation(base string) {
+	p.t.Helper()
+	var photos []string
+	for i := range 3 {
+		path := filepath.Join(p.t.TempDir(), "image.jpg")
+		if err := os.WriteFile(path, bytes.Repeat([]byte{byte(i)}, 3<<20), 0o600); err != nil {
+			p.t.Fatal(err)
+		}
+		photos = append(photos, path)
+	}
+	p.navigate(base + "/files/anna/Recipes")
+	p.waitForText("Nothing is here yet")
+	p.throttleUpload(256 << 10)
+	p.uploadFiles(photos)
+	p.navigateDuringUpload("/")
+	p.waitForText("Is everything safe?", "of 3 are sent")
+	p.throttleUpload(-1)
+	p.waitForText("Is everything safe?", "Everything you sent has arrived.")
+	p.checkPage("home-arrived")
+	p.tap("Show it")
+	p.waitForText("3 files are here.", "image.jpg", "image (2).jpg", "image (3).jpg")
+}
+
+// throttleUpload gives the phone a line that carries so many bytes a second to the box; -1: any number.
+func (p *phoneBrowser) throttleUpload(rate float64) {
+	p.t.Helper()
+	callCDP(p, "line", network.EmulateNetworkConditionsByRule, network.EmulateNetworkConditionsByRuleParams{
+		MatchedNetworkConditions: []*network.Conditions{{DownloadThroughput: -1, UploadThroughput: rate}}})
+}
+
+// navigateDuringUpload goes to one of the main pages. Where the phone is so slow that it asks whether to
+// lose what is on its way, a person says no, and tries again.
+func (p *phoneBrowser) navigateDuringUpload(path string) {
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
+	dialogOpened := make(chan struct{}, 8)
+	if err := chromedp.Listen(ctx, func(event any) {
+		if _, ok := event.(*page.EventJavascriptDialogOpening); ok {
+			dialogOpened <- struct{}{}
+		}
+	}); err != nil {
+		p.failWithPage("hear questions: " + err.Error())
+	}
+	tap := chromedp.Evaluate[bool](`document.querySelector("nav a[href='` + path + `']").click(), true`)
+	go func() {
+		for {
+			select {
+			case <-dialogOpened: // a page says nothing else meanwhile
+				chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{})
+				chromedp.Run(ctx, tap)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	chromedp.Run(ctx, tap)
+	for at := ""; at != path; time.Sleep(100 * time.Millisecond) { // a real browser
+		if ctx.Err() != nil {
+			p.failWithPage("waits to be at " + path)
+		}
+		at, _ = chromedp.Run(ctx, chromedp.Evaluate[string]("location.pathname")) // none between two pages
+	}
+}
+
+// checkWebDAVConsistency: what a program stores through WebDAV is on the page at once, and what the
+// page does is there for the program.
+func (p *phoneBrowser) checkWebDAVConsistency(at *testBox) {
+	p.t.Helper()
+	dav := func(method, path string) int {
+		r, err := http.NewRequestWithContext(p.t.Context(), method, at.URL()+"/dav/anna/"+path, strings.NewReader("eggs, flour"))
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		r.SetBasicAuth("anna", annaPassword)
+		resp, err := http.DefaultClient.Do(r)
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		resp.Body.Close()
+		return resp.StatusCode
+	}
+	if code := dav(http.MethodPut, "Shopping.txt"); code != http.StatusCreated {
+		p.t.Errorf("put: %d", code)
+	}
+	p.navigate(at.URL() + "/files/anna/Shopping.txt")
+	p.waitForText("eggs, flour")
+	p.tap("Remove")
+	p.waitForText("“Shopping.txt” is removed.")
+	if code := dav(http.MethodGet, "Shopping.txt"); code != http.StatusNotFound {
+		p.t.Errorf("a program still finds what the page removed: %d", code)
+	}
+}
+
+// checkKeyboardNavigation: the page can be used without touching it. The first key leads past the
+// navigation, and whatever has the focus shows it.
+func (p *phoneBrowser) checkKeyboardNavigation(base string) {
+	p.t.Helper()
+	p.navigate(base + "/files")
+	p.waitForText("Recipes")
+	p.runActions("press Tab", chromedp.KeyEvent(kb.Tab))
+	if got := evalJS[string](p, "document.activeElement.className"); got != "skip" {
+		p.t.Errorf("the first key leads to %q", got)
+	}
+	for range 12 {
+		p.runActions("press Tab", chromedp.KeyEvent(kb.Tab))
+		withoutOutline := evalJS[string](p, `(() => { const e = document.activeElement, s = getComputedStyle(e), r = e.getBoundingClientRect();
+			return e === document.body || s.outlineStyle !== "none" && r.width > 1 ? "" : e.outerHTML.slice(0, 120); })()`)
+		if withoutOutline != "" {
+			p.t.Errorf("the focus is not seen on %s", withoutOutline)
+		}
+	}
+}
+
+// visitAndCheckPage opens a page and looks at it.
+func (p *phoneBrowser) visitAndCheckPage(base, name, path string, wants ...string) {
+	p.t.Helper()
+	p.navigate(base + path)
+	p.waitForText(wants[len(wants)-1])
+	p.checkPage(name)
+}
+
+// uploadTextFile uploads a small text.
+func (p *phoneBrowser) uploadTextFile(name, text string) {
+	p.t.Helper()
+	p.uploadFiles([]string{writeTextFile(p.t, name, text)})
+	p.waitForText("“"+name+"” is here.", "Kept in 2 houses.")
+}
+
+// logInByQRCode logs in on a second phone by the code that the first one shows.
+func (p *phoneBrowser) logInByQRCode(at *testBox, other *phoneBrowser) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/me")
+	p.waitForText("Log in on another phone or computer")
+	p.tap("Show a code")
+	p.waitForText("It works until", "logged in as you")
+	p.checkPage("another")
+	link := p.scanQRCode()
+	other.navigate(link)
+	other.waitForText("Log in as Anna Brown?")
+	other.checkPage("enter")
+	other.tap("Yes, log in")
+	other.waitForText("Is everything safe?")
+}
+
+// createAndRevokeGift makes a box for a friend, and takes it back.
+func (p *phoneBrowser) createAndRevokeGift(base string) {
+	p.t.Helper()
+	p.visitAndCheckPage(base, "gift", "/invite/gift", "Whom is it for?")
+	p.fillFields("invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password")
+	p.tap("Make it")
+	p.waitForText("The box for Quay Cottage")
+	p.checkPage("present")
+	giftURL := evalJS[string](p, "location.href")
+	p.navigate(giftURL + "/card")
+	p.waitForText("A box for Quay Cottage")
+	p.saveScreenshot("gift-card") // a page for paper runs no script, not that of axe either
+	p.checkPrintLayout("gift-card-paper", 1)
+	p.navigate(giftURL)
+	p.waitForText("Take the gift back")
+	p.tap("Take the gift back")
+	p.waitForText("The invite is taken back.")
+}
+
+// writeTextFile makes a file to be sent.
+func writeTextFile(t testing.TB, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

@@ -1,0 +1,53 @@
+//go:build e2e
+
+package browser
+
+import "strings"
+
+// completeChecklist goes from the eggs that are left to the card for the fridge. The person has photos, and no box.
+func (p *phoneBrowser) completeChecklist(at *testBox) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/")
+	p.waitForText("2 of 3 eggs hatched", "All photos")
+	p.checkPage("home-nest")
+	p.tap("Connect my phone")
+	p.waitForText("Photos from your phone")
+	p.tap("Show the code")
+	p.waitForText("Let the app scan this code")
+	_, rest, _ := strings.Cut(p.scanQRCode(), "&password:")
+	password, _, _ := strings.Cut(rest, "&")
+	p.navigate(at.URL() + "/")
+	p.waitForText("2 of 3 eggs hatched")
+	p.uploadAsApp(at.URL()+"/remote.php/webdav/First.txt", "clara", password)
+	p.navigate(at.URL() + "/")
+	p.waitForText("The card for the fridge", "All photos")
+	p.checkPage("home-offer")
+	p.checkLiveUpdateKeepsFocus()
+	p.tap("Show the card")
+	p.waitForText("After a fire", "clara", "redhen.local", "Anna Brown", "Ben Carter")
+	p.checkPage("fridge")
+	p.checkPrintLayout("fridge-paper", 1)
+	p.navigate(at.URL() + "/")
+	if p.waitForText("All photos"); p.hasText("The card for the fridge") {
+		p.failWithPage("the card is offered again")
+	}
+}
+
+// checkLiveUpdateKeepsFocus has a file arrive while Home is open: it is shown, and photos and focus are left alone.
+func (p *phoneBrowser) checkLiveUpdateKeepsFocus() {
+	p.t.Helper()
+	if p.noJS {
+		return
+	}
+	evalJS[bool](p, `(async () => {
+		window.held = document.querySelector(".months li:last-child img");
+		held.parentNode.focus();
+		const body = new FormData();
+		body.append("files", new Blob(["eggs"]), "Shopping.txt");
+		return (await fetch("/files/clara?do=upload", { method: "POST", body })).ok;
+	})()`)
+	p.waitForText("Changed last", "Shopping.txt")
+	if !evalJS[bool](p, "held.isConnected && document.activeElement === held.parentNode") {
+		p.t.Error("a photo was made anew, or lost the focus")
+	}
+}

@@ -1,0 +1,93 @@
+//go:build night
+
+package browser
+
+import "testing"
+
+// setUpTwoHousesWithFiles are Anna's and Ben's, each with a phone that is logged in there and a picture kept in both.
+func setUpTwoHousesWithFiles(t testing.TB) (anna, ben *phoneBrowser, mill, oak *testBox) {
+	anna, ben, mill, oak = setUpTwoHouseCircle(t, false)
+	ben.logIn(oak, "ben", benPassword)
+	ben.navigate(oak.URL() + "/files")
+	ben.waitForText("Nothing is here yet")
+	ben.uploadFiles(writeDistinctPhotos(t, 2))
+	ben.waitForText("2 files are here", "Kept in 2 houses")
+	return anna, ben, mill, oak
+}
+
+// startOwnCircle begins a circle of its own at a box that is out.
+func (p *phoneBrowser) startOwnCircle(at *testBox, password string) {
+	p.t.Helper()
+	p.tap("Go on as a circle of our own")
+	p.waitForText("Nothing is erased.")
+	p.checkPage("out-own")
+	p.fillFields("circle", "Oakside", "password", password)
+	p.tap("Begin our circle")
+	p.waitForText("Oakside has begun")
+	p.checkPage("home-own")
+	p.navigate(at.URL() + "/files")
+	p.uploadFiles(writeDistinctPhotos(p.t, 3)[2:])
+	p.waitForText("” is here.")
+}
+
+// TestCircleSplit_UsersChooseASide: Ben goes his own way, with his files, and each side asks its people which one they want.
+func TestCircleSplit_UsersChooseASide(t *testing.T) {
+	anna, ben, mill, oak := setUpTwoHousesWithFiles(t)
+	ben.navigate(oak.URL() + "/circle")
+	ben.tap("Go separate ways")
+	ben.waitForText("Which boxes go their own way?")
+	ben.checkPage("part-which")
+	ben.tap("Oak Street")
+	ben.tap("See what that means")
+	ben.waitForText("Both sides have everybody’s files.")
+	ben.checkPage("part")
+	ben.fillFields("password", benPassword)
+	ben.tap("We go separate ways")
+	ben.waitForText("This box and Riverside go separate ways.")
+	ben.checkPage("out")
+	ben.startOwnCircle(oak, benPassword)
+
+	anna.navigate(mill.URL() + "/")
+	anna.waitForText("This circle has parted from Oak Street.")
+	anna.checkPage("home-parted")
+	anna.tap("Choose a side")
+	anna.waitForText("Where do you stay?")
+	anna.checkPage("side")
+	anna.tap("Only here")
+	anna.fillFields("password", annaPassword)
+	anna.tap("That is my choice")
+	anna.waitForText("You stay with Mill Lane.")
+	anna.logIn(oak, "anna", annaPassword)
+	anna.waitForText("In 30 days your account and your files are removed on this side.")
+	anna.tap("Look, or undo")
+	anna.waitForText("your choice is known")
+	anna.checkPage("side-leaves")
+	anna.tap("Undo: stay on both sides")
+	anna.waitForText("You stay on both sides.")
+}
+
+// TestRemovedBox_KeeperCanStillLogIn: Anna calls Ben's running box stolen, against the page's advice. He logs in at home all the same.
+func TestRemovedBox_KeeperCanStillLogIn(t *testing.T) {
+	anna, ben, mill, oak := setUpTwoHousesWithFiles(t)
+	anna.navigate(mill.URL() + "/circle")
+	anna.tap("Gone for good?")
+	anna.waitForText("We go separate ways", "do not call it stolen")
+	anna.checkPage("gone-in-reach")
+	anna.tap("It was stolen, or somebody")
+	anna.fillFields("confirm", "Oak Street", "password", annaPassword)
+	anna.tap("It is gone for good")
+	anna.waitForText("is shut out of the circle")
+
+	ben.logIn(oak, "ben", benPassword)
+	ben.waitForText("This box was reported as stolen.")
+	ben.checkPage("home-out")
+	ben.tap("What now?")
+	ben.waitForText("That was said by Anna Brown", "Take along: Your files")
+	ben.checkPage("out-stolen")
+	ben.tap("Begin anew")
+	ben.waitForText("Let everybody take their files along first.")
+	ben.checkPage("out-anew")
+	ben.tap("Back")
+	ben.waitForText("What now?")
+	ben.startOwnCircle(oak, benPassword)
+}

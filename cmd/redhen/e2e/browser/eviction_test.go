@@ -1,0 +1,155 @@
+//go:build night
+
+package browser
+
+import (
+	"archive/zip"
+	"bytes"
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+)
+
+// TestEviction_KeepsLastCopyAfterHouseLoss: Anna and Ben untick Clara, and Dora's house burns. Clara loses nothing, and all are
+// told where her last copy stands. Emil, who wanted one copy only, loses it, and begins anew.
+func TestEviction_KeepsLastCopyAfterHouseLoss(t *testing.T) {
+	mill, oak, hill := setUpCircleWithBoxlessUsers(t)
+	p := newPhoneBrowser(t, "somebody", "")
+	p.logIn(oak, "clara", claraPassword)
+	p.navigate(oak.URL() + "/files")
+	p.uploadFiles(writeDistinctPhotos(t, 3))
+	p.waitForText("3 files are here")
+	p.logIn(oak, "emil", claraPassword)
+	evalJS[bool](p, `fetch("/me/copies", {method: "POST", body: new URLSearchParams({copies: 1})}).then(r => r.ok)`)
+	mill.waitForSpaceStatus(t, "clara", func(s status.Space) bool { return s.CompleteCopies == 3 })
+
+	p.logIn(oak, "ben", benPassword)
+	p.toggleHostedUsers(oak, "Clara", "Emil")
+	mill.waitForSpaceStatus(t, "clara", func(s status.Space) bool { return s.CompleteCopies == 2 && len(s.Lagging) == 0 })
+	p.logIn(mill, "anna", annaPassword)
+	p.toggleHostedUsers(mill, "Clara", "Emil")
+	p.waitForText("Your box still keeps the files of Clara")
+	mill.waitForSpaceStatus(t, "emil", func(s status.Space) bool { return slices.Equal(s.Houses, []string{"Hill Farm"}) && len(s.Lagging) == 0 })
+	p.logIn(oak, "clara", claraPassword)
+	p.waitForText("Backed up in 2 houses.", "The copy at Mill Lane is removed on", "in 30 days", "Download everything")
+	p.checkPage("going-home")
+
+	hill.destroy(t)
+	for _, k := range []struct {
+		at              *testBox
+		login, password string
+	}{{mill, "anna", annaPassword}, {oak, "ben", benPassword}} {
+		k.at.waitForSpaceStatus(t, "emil", func(s status.Space) bool { return !s.Known })
+		p.logIn(k.at, k.login, k.password)
+		p.reloadUntilText(k.at.URL()+"/circle/gone?box=Hill%20Farm", "may have the only copy of the files of Emil")
+		p.waitForText("Hill Farm is the only house that is willing to keep the files of Clara")
+		p.checkPage("going-gone")
+		p.fillFields("confirm", "Hill Farm", "password", k.password)
+		p.tap("It is gone for good")
+		p.waitForText("Is everything safe?")
+	}
+	p.checkLastCopyWarnings(mill, oak)
+	p.resetLostSpace(oak)
+}
+
+// checkLastCopyWarnings looks at what Clara and Anna are told after the fire.
+func (p *phoneBrowser) checkLastCopyWarnings(mill, oak *testBox) {
+	mill.waitForSpaceStatus(p.t, "clara", func(s status.Space) bool { return s.AllEvicted && s.Known })
+	p.logIn(oak, "clara", claraPassword)
+	p.waitForText("All yours will be lost on", "No house will keep your files", "in 30 days")
+	p.checkPage("going-home-last")
+	all := p.download(oak, evalJS[string](p, `document.querySelector(".note.call a").pathname`))
+	if z, err := zip.NewReader(bytes.NewReader(all), int64(len(all))); err != nil || len(z.File) != 4 || z.File[3].Name != "clara/p03.jpg" {
+		p.t.Errorf("everything of Clara: %v, %+v", err, z)
+	}
+	p.logIn(mill, "anna", annaPassword)
+	p.waitForText("Your box keeps the last copy of the files of Clara")
+	p.checkPage("going-keeper")
+	p.tap("My box")
+	p.waitForText("against your word")
+	p.checkPage("going-mybox")
+	p.navigate(mill.URL() + "/circle")
+	p.waitForText("The files of Emil: no house has them any more.")
+	p.checkPage("going-circle")
+}
+
+// resetLostSpace has Emil wait for Ben's tick, which also saves Clara's files.
+func (p *phoneBrowser) resetLostSpace(oak *testBox) {
+	p.logIn(oak, "emil", claraPassword)
+	p.waitForText("All yours is lost", "No house has your files any more")
+	p.checkPage("going-lost")
+	p.tap("Begin anew")
+	p.waitForText("First a house must be willing")
+	p.logIn(oak, "ben", benPassword)
+	p.toggleHostedUsers(oak, "Clara", "Emil")
+	p.logIn(oak, "emil", claraPassword)
+	p.tap("Begin anew")
+	p.waitForText("If the old box does come back")
+	p.checkPage("going-anew")
+	p.tap("Begin anew, empty")
+	p.waitForText("It has begun anew")
+	p.navigate(oak.URL() + "/files")
+	p.waitForText("Nothing is here yet")
+	oak.waitForSpaceStatus(p.t, "clara", func(s status.Space) bool { return s.CompleteCopies == 2 && !s.AllEvicted })
+}
+
+// setUpCircleWithBoxlessUsers is a circle of three houses, with two people who have no box.
+func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
+	dir, ctx := t.TempDir(), t.Context()
+	mill, oak, hill = newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak"), newTestBox(t, dir, "hill")
+	must := func(_ any, err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	join := func(at *testBox, name string, keeper api.KeeperCredentials) {
+		ticket, err := mill.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true})
+		must(nil, err)
+		must(nil, at.JoinCircle(ctx, api.JoinRequest{Ticket: ticket.Text, House: name, Box: name, Keeper: keeper}, func(api.JoinProgress) {}))
+	}
+	must(nil, mill.CreateCircle(ctx, api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "Mill Lane", Keeper: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: annaPassword}}))
+	join(oak, "Oak Street", api.KeeperCredentials{Login: "ben", FullName: "Ben", Password: benPassword})
+	join(hill, "Hill Farm", api.KeeperCredentials{Login: "dora", FullName: "Dora", Password: benPassword})
+	must(mill.AddAccount(ctx, api.AddAccountRequest{Login: "clara", FullName: "Clara", Password: claraPassword}))
+	must(mill.AddAccount(ctx, api.AddAccountRequest{Login: "emil", FullName: "Emil", Password: claraPassword}))
+	mill.waitForSpaceStatus(t, "", func(s status.Space) bool { return s.VotingHouses == 3 })
+	return mill, oak, hill
+}
+
+// waitForSpaceStatus waits until a box says something of the space of a name.
+func (h *testBox) waitForSpaceStatus(t testing.TB, name string, cond func(status.Space) bool) {
+	t.Helper()
+	for deadline := time.Now().Add(pageTimeout); ; time.Sleep(300 * time.Millisecond) {
+		r, err := h.Status(t.Context())
+		s, found := r.SpaceByName(name)
+		if err == nil && found && cond(s) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the space of %q: %+v, %v", name, s, err)
+		}
+	}
+}
+
+// toggleHostedUsers ticks or unticks people under "My box".
+func (p *phoneBrowser) toggleHostedUsers(at *testBox, users ...string) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/box")
+	for _, name := range users {
+		p.tap(name)
+	}
+	p.tap("Save")
+	p.waitForText("Your box does as you say")
+}
+
+// reloadUntilText opens a page again and again, until it has a text.
+func (p *phoneBrowser) reloadUntilText(url, text string) {
+	p.t.Helper()
+	for deadline := time.Now().Add(pageTimeout); !p.hasText(text) && time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {
+		p.navigate(url)
+	}
+	p.waitForText(text)
+}

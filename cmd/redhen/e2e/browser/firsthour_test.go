@@ -1,0 +1,326 @@
+//go:build e2e
+
+package browser
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"image"
+	"image/color"
+	"image/jpeg"
+	"math/rand/v2"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/network"
+
+	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier"
+)
+
+// The people of the story, by the passwords that they choose.
+const (
+	annaPassword  = "brown hens at noon"
+	benPassword   = "an oak and a robin"
+	claraPassword = "seven warm eggs"
+)
+
+// testBox is a box in its house.
+type testBox struct {
+	*boxproc.Box
+	stopped bool
+}
+
+func newTestBox(t testing.TB, dir, name string) *testBox {
+	t.Helper()
+	b, err := boxproc.StartOnFreePorts(t.Context(), os.Getenv(boxproc.ProgramEnvVar), dir, name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &testBox{Box: b}
+	t.Cleanup(func() {
+		if !h.stopped {
+			h.Stop()
+		}
+		if logText, err := os.ReadFile(b.LogFile); err == nil && (t.Failed() || bytes.Contains(logText, []byte("panic:"))) {
+			t.Logf("%s ends:\n%s", name, boxproc.LastLines(string(logText), 12))
+		}
+	})
+	return h
+}
+
+// destroy kills the box and wipes its disk.
+func (h *testBox) destroy(t testing.TB) {
+	t.Helper()
+	h.stopped = true
+	h.Kill()
+	if err := os.RemoveAll(h.StateDir); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestFirstHour_SetupSharingAndHouseLoss is the story of three people with phones: Anna begins a circle,
+// Ben joins it with a box of his own and opens her site, Clara is invited and has none. Ben's house
+// burns; Clara goes on at Anna's.
+func TestFirstHour_SetupSharingAndHouseLoss(t *testing.T) { runFirstHourScenario(t, false) }
+
+func runFirstHourScenario(t testing.TB, noJS bool) {
+	dir := t.TempDir()
+	mill, oak := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
+	anna := newPhoneBrowser(t, "Anna", mill.HTTPAddr)
+	ben := newPhoneBrowser(t, "Ben", oak.HTTPAddr)
+	if noJS {
+		anna.disableJavaScript()
+		ben.disableJavaScript()
+	} else if testtier.Night {
+		anna.throttleCPU()
+	}
+	anna.createCircle(mill)
+	anna.pairWithFriend(ben, oak)
+	anna.checkAllKeeperPages(mill)
+	anna.logInByQRCode(mill, ben)
+	ben.logIn(oak, "ben", benPassword)
+	anna.createAndPublishSite(mill, ben, oak)
+	invitation := anna.inviteUser("Clara")
+	clara := ben // she is visiting, and takes his phone
+	clara.clearCookies()
+	clara.acceptInvitation(invitation)
+	pictures := writeDistinctPhotos(t, 23)
+	clara.logInAndUpload(oak, pictures[:20])
+	clara.completeChecklist(oak)
+	anna.navigate(mill.URL() + "/circle") // her account is seconds old, and a box tells only of copies that it has seen
+	anna.waitForText("The files of Clara: complete in 2 houses")
+	ben.t.Log("Ben's house burns")
+	oak.destroy(t)
+	clara.checkFilesAfterHouseLoss(mill, pictures)
+	anna.performTakeover(mill)
+}
+
+// createCircle begins a circle at a fresh box.
+func (p *phoneBrowser) createCircle(at *testBox) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/")
+	p.waitForText("belongs to nobody yet")
+	p.checkPage("hello")
+	p.tap("Begin a circle of my own")
+	p.waitForText("Where are we?")
+	p.checkPage("claim")
+	p.fillFields("circle", "Riverside", "house", "Mill Lane", "person", "Anna Brown", "login", "anna", "password", annaPassword)
+	p.tap("Begin")
+	p.waitForText("All yours is here.", "Welcome, Anna Brown", "Three eggs to hatch")
+	p.checkPage("home-alone")
+}
+
+// pairWithFriend invites a friend's box by a code on the screen, which the friend's phone
+// reads at home.
+func (p *phoneBrowser) pairWithFriend(friend *phoneBrowser, at *testBox) {
+	p.t.Helper()
+	p.showBoxInvite()
+	link := p.scanQRCode()
+	if !strings.HasPrefix(link, "http://redhen.local/p#") {
+		p.t.Fatalf("the code says %q", link)
+	}
+	if friend.noJS { // its camera opens the link, and the page sees no fragment
+		friend.navigate(at.URL() + "/p")
+		friend.waitForText("Join your friend’s circle")
+		friend.fillFields("ticket", link)
+	} else {
+		friend.navigate(link)
+		friend.waitForText("Join your friend’s circle")
+	}
+	friend.checkPage("join")
+	friend.fillFields("house", "Oak Street", "person", "Ben Carter", "login", "ben", "password", benPassword)
+	friend.tap("Ask to join")
+	friend.waitForText("Are they these?")
+	friend.checkPage("joining")
+	p.waitForText("asks to join")
+	p.checkPage("ticket-asked")
+	if mine, theirs := p.verificationWords(), friend.verificationWords(); mine != theirs || strings.Count(mine, "\n") != 4 {
+		p.t.Errorf("Anna sees\n%s\nand Ben\n%s", mine, theirs)
+	}
+	p.tap("Yes, that is my friend")
+	friend.waitForText("Welcome, Ben Carter.", "You belong to Riverside now.")
+	friend.checkPage("joined")
+	friend.tap("Go in")
+	friend.waitForText("Is everything safe?")
+	p.navigate(evalJS[string](p, "location.origin") + "/")
+	p.waitForText("Backed up in 2 houses.")
+	p.checkPage("home")
+	p.tap("Backed up in 2 houses.")
+	p.waitForText("Oak Street", "Diary")
+}
+
+// showBoxInvite has the screen show the code for a friend's box.
+func (p *phoneBrowser) showBoxInvite() {
+	p.t.Helper()
+	p.navigate(evalJS[string](p, "location.origin") + "/circle")
+	p.waitForText("Invite a friend’s box")
+	p.tap("Invite a friend’s box")
+	p.waitForText("Where are they?")
+	p.checkPage("invite-box")
+	p.tap("My friend is here")
+	p.waitForText("Show this to your friend")
+	p.checkPage("ticket")
+}
+
+// verificationWords are the four pictures and their names, a line each.
+func (p *phoneBrowser) verificationWords() string {
+	p.t.Helper()
+	return evalJS[string](p, `[...document.querySelectorAll("ol.pictures li")].map(e => e.innerText.replace(/\s+/g, " ") + "\n").join("")`)
+}
+
+// inviteUser a person, and returns what the code on the screen says.
+func (p *phoneBrowser) inviteUser(name string) string {
+	p.t.Helper()
+	p.navigate(evalJS[string](p, "location.origin") + "/circle")
+	p.tap("Invite a person")
+	p.waitForText("account of their own")
+	p.checkPage("invite-person")
+	p.fillFields("person", name)
+	p.tap("Make an invitation")
+	p.waitForText("An invitation for " + name)
+	p.checkPage("invitation")
+	return p.scanQRCode()
+}
+
+// acceptInvitation an invitation and comes home.
+func (p *phoneBrowser) acceptInvitation(invitation string) {
+	p.t.Helper()
+	p.navigate(invitation)
+	p.waitForText("Welcome to Riverside", "Anna Brown invites you")
+	p.checkPage("welcome")
+	p.fillFields("password", claraPassword)
+	p.tap("Begin")
+	p.waitForText("You log in as “clara”")
+	p.checkPage("home-clara")
+}
+
+// logInAndUpload logs in at a house and sends pictures, until two houses have them.
+func (p *phoneBrowser) logInAndUpload(at *testBox, files []string) {
+	p.t.Helper()
+	p.logIn(at, "clara", claraPassword)
+	p.navigate(at.URL() + "/files")
+	p.waitForText("Nothing is here yet")
+	p.checkPage("files-empty")
+	p.uploadFiles(files)
+	p.waitForText(fmt.Sprintf("%d files are here", len(files)), "Kept in 2 houses")
+	p.checkPage("files")
+}
+
+// uploadFiles chooses files in the form of a folder.
+func (p *phoneBrowser) uploadFiles(files []string) {
+	p.t.Helper()
+	p.runActions("choose files", chooseFiles(files))
+	if p.noJS {
+		p.tap("Upload")
+	}
+}
+
+// clearCookies makes the browser one that nobody has used yet.
+func (p *phoneBrowser) clearCookies() {
+	p.t.Helper()
+	p.navigate("about:blank") // a page that finds itself logged out loads anew, in the way of the next one
+	callCDP(p, "forget who it is", network.ClearBrowserCookies, cdp.Empty{})
+}
+
+func (p *phoneBrowser) logIn(at *testBox, name, password string) {
+	p.t.Helper()
+	p.logInAtURL(at.URL(), name, password)
+}
+
+func (p *phoneBrowser) logInAtURL(base, name, password string) {
+	p.t.Helper()
+	p.clearCookies()
+	p.navigate(base + "/login")
+	p.waitForText("Log in")
+	p.checkPage("login")
+	p.fillFields("login", name, "password", password)
+	p.tap("Log in")
+	p.waitForText("Is everything safe?")
+}
+
+// checkFilesAfterHouseLoss finds everything at the house that is left, and adds to it.
+func (p *phoneBrowser) checkFilesAfterHouseLoss(at *testBox, pictures []string) {
+	p.t.Helper()
+	p.logIn(at, "clara", claraPassword)
+	p.navigate(at.URL() + "/files")
+	p.waitForText("p01.jpg", "p20.jpg")
+	for _, path := range pictures[:20] {
+		name := filepath.Base(path)
+		want, err := os.ReadFile(path)
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		if got := p.download(at, "/get/clara/"+url.PathEscape(name)); !bytes.Equal(got, want) {
+			p.t.Errorf("%s: %d bytes instead of %d, or others", name, len(got), len(want))
+		}
+	}
+	p.uploadFiles(pictures[20:])
+	p.waitForText("3 files are here", "Kept in one house, and on its way to the others.")
+	p.navigate(at.URL() + "/circle")
+	p.waitForText("Only one copy can be reached right now", "It does not answer where it was last.")
+	p.checkPage("circle-fire")
+}
+
+// performTakeover has the circle go on without the house that burnt.
+func (p *phoneBrowser) performTakeover(at *testBox) {
+	p.t.Helper()
+	p.logIn(at, "anna", annaPassword)
+	// Until the box has waited some seconds for the other one, it asks as if enough houses were left.
+	for deadline := time.Now().Add(pageTimeout); !strings.Contains(p.pageText(), "Go on without a house") && time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {
+		p.navigate(at.URL() + "/circle/gone?box=Oak%20Street")
+	}
+	p.waitForText("Go on without a house", "Oak Street has not been in reach since")
+	p.checkPage("takeover")
+	p.fillFields("house1", "Oak Street", "password", annaPassword)
+	p.tap("Go on without")
+	p.waitForText("The circle goes on without Oak Street.")
+	p.checkPage("home-after")
+	p.navigate(at.URL() + "/circle")
+	p.waitForText("Invite a friend’s box")
+	p.checkPage("circle-after")
+}
+
+// download returns the bytes of an address, with the phone's cookies.
+func (p *phoneBrowser) download(at *testBox, path string) []byte {
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
+	b, err := fetchWithCookies(ctx, at.URL()+path)
+	if err != nil {
+		p.failWithPage(fmt.Sprintf("fetch %s: %v", path, err))
+	}
+	return b
+}
+
+// writeDistinctPhotos makes photos that all differ, and returns their paths.
+func writeDistinctPhotos(t testing.TB, n int) (paths []string) {
+	t.Helper()
+	dir := t.TempDir()
+	for i := range n {
+		img := image.NewRGBA(image.Rect(0, 0, 320, 240))
+		r := rand.New(rand.NewPCG(uint64(i), 7))
+		hue := uint8(r.IntN(120))
+		for y := range 240 {
+			for x := range 320 {
+				img.Set(x, y, color.RGBA{220 - hue, uint8(90+y/2) + hue/4, uint8(60+x/3) + uint8(r.IntN(24)), 255})
+			}
+		}
+		var b bytes.Buffer
+		if err := jpeg.Encode(&b, img, nil); err != nil {
+			t.Fatal(err)
+		}
+		path := filepath.Join(dir, fmt.Sprintf("p%02d.jpg", i+1))
+		if err := os.WriteFile(path, b.Bytes(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		paths = append(paths, path)
+	}
+	return paths
+}

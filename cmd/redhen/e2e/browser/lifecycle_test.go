@@ -1,0 +1,220 @@
+//go:build night
+
+package browser
+
+import (
+	"net/url"
+	"strconv"
+	"testing"
+	"time"
+
+	"redhen/cmd/redhen/boxproc"
+)
+
+// restart starts the box again on the disk it had.
+func (h *testBox) restart(t testing.TB) {
+	t.Helper()
+	b, err := boxproc.Start(t.Context(), h.Config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.Box, h.stopped = b, false
+}
+
+// powerOff ends the box as a power cut does.
+func (h *testBox) powerOff() {
+	h.stopped = true
+	h.Kill()
+}
+
+// TestCircleLifecycle_DrillTakeoverRejoinAndRetire is what two houses live through after the first hour, all of it through
+// their pages: a fire drill, a house that was taken for lost and comes home, two that
+// give each other up, and one that leaves.
+func TestCircleLifecycle_DrillTakeoverRejoinAndRetire(t *testing.T) {
+	dir := t.TempDir()
+	mill, oak := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
+	anna, ben := newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "Ben", oak.HTTPAddr)
+	anna.createCircle(mill)
+	anna.pairWithFriend(ben, oak)
+	anna.checkConcurrentRename(ben, mill, oak)
+	anna.waitUntilReplicated(mill)
+	anna.runDrill(mill)
+	ben.logIn(oak, "ben", benPassword)
+	ben.uploadSmallFile(oak, "before.txt")
+	oak.powerOff()
+	anna.declareHouseLost(mill, "Oak Street", annaPassword)
+	oak.restart(t)
+	anna.approveRejoin(mill)
+	anna.waitUntilReplicated(mill)
+	ben.logIn(oak, "ben", benPassword) // the box is another one to the circle, and the people are the same
+	ben.navigate(oak.URL() + "/files")
+	ben.waitForText("before.txt")
+
+	oak.powerOff()
+	anna.uploadSmallFile(mill, "by Anna alone.txt")
+	anna.declareHouseLost(mill, "Oak Street", annaPassword)
+	mill.powerOff()
+	oak.restart(t)
+	ben.logIn(oak, "ben", benPassword)
+	ben.uploadSmallFile(oak, "by Ben alone.txt")
+	ben.declareHouseLost(oak, "Mill Lane", benPassword)
+	mill.restart(t)
+	anna.chooseWinningSide(mill, "Oak Street")
+	ben.waitUntilReplicated(oak)
+	anna.waitUntilReplicated(mill)
+	anna.logIn(mill, "anna", annaPassword)
+	anna.navigate(mill.URL() + "/files")
+	anna.waitForText("by Anna alone.txt")
+	ben.navigate(oak.URL() + "/files")
+	ben.waitForText("by Ben alone.txt")
+
+	ben.retireBox(oak)
+	anna.pollPageForText(mill.URL()+"/circle", "Everything is in one house only")
+}
+
+// checkConcurrentRename gives the same file two names, at two boxes and in the same moment. One name
+// holds at both, each page says what became of it, and nothing is lost.
+func (p *phoneBrowser) checkConcurrentRename(other *phoneBrowser, firstBox, secondBox *testBox) {
+	p.t.Helper()
+	p.uploadSmallFile(firstBox, "hens.txt")
+	other.logIn(secondBox, "anna", annaPassword)
+	other.pollPageForText(secondBox.URL()+"/files/anna/hens.txt", "Where is this file?")
+	p.navigate(firstBox.URL() + "/files/anna/hens.txt")
+	p.waitForText("Where is this file?")
+	p.fillFields("name", "our hens.txt")
+	other.fillFields("name", "the hens.txt")
+	send := `(document.querySelector("form[action$='do=rename'] button").click(), true)`
+	evalJS[bool](p, send)
+	evalJS[bool](other, send)
+	for _, browser := range []*phoneBrowser{p, other} {
+		browser.waitForPath("/files/anna")
+		if !browser.hasText("is called “") && !browser.hasText("Somebody else gave “hens.txt”") {
+			browser.failWithPage("says nothing of it")
+		}
+	}
+	p.navigate(firstBox.URL() + "/files/anna")
+	p.waitForText(" hens.txt")
+	name := "our hens.txt"
+	if p.hasText("the hens.txt") {
+		name = "the hens.txt"
+		if p.hasText("our hens.txt") {
+			p.failWithPage("the file has two names")
+		}
+	}
+	other.pollPageForText(secondBox.URL()+"/files/anna", name)
+	for _, at := range []*testBox{firstBox, secondBox} {
+		if got := p.download(at, "/get/anna/"+url.PathEscape(name)); string(got) != "hens\n" {
+			p.t.Errorf("%s: %q", at.URL(), got)
+		}
+	}
+}
+
+// pollPageForText looks at a page again until it shows something.
+func (p *phoneBrowser) pollPageForText(url, want string) {
+	p.t.Helper()
+	for deadline := time.Now().Add(2 * pageTimeout); time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {
+		p.navigate(url)
+		if p.hasText(want) {
+			return
+		}
+	}
+	p.failWithPage("waits for " + want)
+}
+
+// waitForPath waits until a form that was sent has led to a page.
+func (p *phoneBrowser) waitForPath(path string) {
+	p.t.Helper()
+	for deadline := time.Now().Add(pageTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		if evalJS[bool](p, "location.pathname === "+strconv.Quote(path)+" && document.readyState === 'complete'") {
+			return
+		}
+	}
+	p.failWithPage("waits for " + path)
+}
+
+// waitUntilReplicated waits until everything is in two houses, and either of them may burn.
+func (p *phoneBrowser) waitUntilReplicated(at *testBox) {
+	p.t.Helper()
+	for deadline := time.Now().Add(2 * pageTimeout); ; time.Sleep(500 * time.Millisecond) {
+		r, err := at.Status(p.t.Context())
+		if err == nil && r.IsFullyReplicated() {
+			break
+		}
+		if time.Now().After(deadline) {
+			p.t.Fatalf("not settled: %v\n%s", err, boxproc.FormatStatus(r))
+		}
+	}
+	p.pollPageForText(at.URL()+"/", "Backed up in 2 houses.")
+}
+
+// uploadSmallFile stores a small text, wherever it is kept for now.
+func (p *phoneBrowser) uploadSmallFile(at *testBox, name string) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/files")
+	p.uploadFiles([]string{writeTextFile(p.t, name, "hens\n")})
+	p.waitForText("“" + name + "” is here.")
+}
+
+// runDrill has the other house play dead.
+func (p *phoneBrowser) runDrill(at *testBox) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/circle/drill")
+	p.waitForText("Which house plays dead?")
+	p.fillFields("password", annaPassword)
+	p.tap("Begin the drill")
+	p.waitForText("Oak Street is silent")
+	p.checkPage("drill-running")
+	p.pollPageForText(at.URL()+"/circle/drill", "It is back by itself.")
+	p.checkPage("drill-done")
+	p.navigate(at.URL() + "/circle")
+	p.waitForText("Last fire drill: Oak Street")
+}
+
+// declareHouseLost goes on without a house that is dark.
+func (p *phoneBrowser) declareHouseLost(at *testBox, lost, password string) {
+	p.t.Helper()
+	p.pollPageForText(at.URL()+"/circle/takeover", "Lost for good? Then type its name: "+lost)
+	p.fillFields("house1", lost, "password", password)
+	p.tap("Go on without")
+	p.waitForText("The circle goes on without " + lost + ".")
+}
+
+// approveRejoin lets the box come home that was taken for lost.
+func (p *phoneBrowser) approveRejoin(at *testBox) {
+	p.t.Helper()
+	p.pollPageForText(at.URL()+"/", "is back, and asks to come home")
+	p.checkPage("home-returns")
+	p.navigate(at.URL() + "/circle/home")
+	p.waitForText("never in strange hands")
+	p.checkPage("returns-asked")
+	p.tap("Yes, let it come home")
+	p.waitForText("is home again.")
+}
+
+// chooseWinningSide the side of a house, when both boxes know of each other.
+func (p *phoneBrowser) chooseWinningSide(at *testBox, side string) {
+	p.t.Helper()
+	p.logIn(at, "anna", annaPassword)
+	p.pollPageForText(at.URL()+"/", "Two houses each went on alone")
+	p.checkPage("home-two-sides")
+	p.navigate(at.URL() + "/circle#faults")
+	p.tap("Pick a side")
+	p.waitForText("Which side goes on for both?")
+	p.checkPage("sides")
+	p.tap(side)
+	p.fillFields("password", annaPassword)
+	p.tap("This side goes on")
+	p.waitForText("The side of " + side + " goes on for both.")
+}
+
+// retireBox has the box leave the circle for good.
+func (p *phoneBrowser) retireBox(at *testBox) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/box/care")
+	p.waitForText("Type the name of the box")
+	p.fillFields("box-name", "Oak Street")
+	p.tap("Have it leave")
+	p.waitForPath("/box/retire")
+	p.pollPageForText(at.URL()+"/box/retire", "It has left the circle.")
+	p.checkPage("left")
+}

@@ -1,0 +1,56 @@
+//go:build e2e
+
+package browser
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+
+	"redhen/provision/testtier"
+)
+
+// pdfPagePattern begins a sheet of paper in what Chromium prints.
+var pdfPagePattern = regexp.MustCompile(`/Type\s*/Page\b`)
+
+// checkPrintLayout prints the page that is open, as its style for paper asks, and keeps the sheets
+// and a picture of what is on them. On paper there is nothing to touch, black on white,
+// and nothing sticks out of the sheet, as many as these at most.
+func (p *phoneBrowser) checkPrintLayout(name string, maxSheets int) {
+	p.t.Helper()
+	if !testtier.Night {
+		return
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
+	defer cancel()
+	yes := true
+	printed, err := chromedp.Call(ctx, page.PrintToPDF, page.PrintToPDFParams{PaperWidth: 8.27, PaperHeight: 11.69, PreferCSSPageSize: &yes})
+	if err != nil {
+		p.failWithPage("print: " + err.Error())
+	}
+	if err := os.WriteFile(filepath.Join(screenshotDir, name+".pdf"), printed.Data, 0o644); err != nil {
+		p.t.Fatal(err)
+	}
+	if n := len(pdfPagePattern.FindAll(printed.Data, -1)); n == 0 || n > maxSheets {
+		p.t.Errorf("%s: %d sheets of paper", name, n)
+	}
+	callCDP(p, "paper", emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: "print"})
+	p.runActions("a sheet", chromedp.EmulateViewport(720, 1020))
+	p.saveScreenshot(name)
+	if controls := evalJS[string](p, visibleControlsJS); controls != "" {
+		p.t.Errorf("%s: on paper there is\n%s", name, controls)
+	}
+	if wide := evalJS[bool](p, "document.documentElement.scrollWidth > document.documentElement.clientWidth"); wide {
+		p.t.Errorf("%s: sticks out of the sheet", name)
+	}
+	p.setDarkMode(false) // the screen again
+	p.setDesktopMode(false)
+}
+
+// visibleControlsJS lists what can be touched and is seen.
+const visibleControlsJS = `[...document.querySelectorAll("nav, form, input, select, button, a.button")].filter(e => e.getClientRects().length).map(e => e.outerHTML.slice(0, 100)).slice(0, 5).join("\n")`

@@ -1,0 +1,158 @@
+//go:build night
+
+package browser
+
+import (
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/cmd/redhen/boxproc"
+)
+
+// fillerFileMB is the size of the files with which friends fill a box.
+const fillerFileMB = 6
+
+// uploadFillerFile puts a file of noise into a person's space by WebDAV, and returns in how many houses it is kept.
+func (h *testBox) uploadFillerFile(t testing.TB, login, password, name string) int {
+	t.Helper()
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, h.URL()+"/dav/"+login+"/"+name, io.LimitReader(rand.Reader, fillerFileMB*1e6))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.ContentLength = fillerFileMB * 1e6
+	r.SetBasicAuth(login, password)
+	resp, err := http.DefaultClient.Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	copies, err := strconv.Atoi(resp.Header.Get("Redhen-Kept"))
+	if err != nil {
+		t.Fatalf("%s saves %s: %s", login, name, resp.Status)
+	}
+	return copies
+}
+
+// joinByCLI has a box join by commands. Its keeper has Ben's password.
+func (h *testBox) joinByCLI(t testing.TB, inviter *testBox, houseName, keeper string) {
+	t.Helper()
+	ticket, err := inviter.InviteBox(t.Context(), api.InviteBoxRequest{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	name, joined := filepath.Base(h.StateDir), make(chan error, 1)
+	go func() { // ends with the command
+		_, err := boxproc.RunCommand(t.Context(), os.Getenv(boxproc.ProgramEnvVar), h.StateDir, benPassword+"\n", "join", ticket.Text, "--house", houseName, "--box", name, "--keeper", keeper)
+		joined <- err
+	}()
+	eventually(t, name+" asks to join", func() bool { return inviter.ApproveBox(t.Context(), name) == nil })
+	if err := <-joined; err != nil {
+		t.Fatal(err)
+	}
+}
+
+func eventually(t testing.TB, what string, cond func() bool) {
+	t.Helper()
+	for began := time.Now(); !cond(); time.Sleep(200 * time.Millisecond) {
+		if time.Since(began) > 2*time.Minute {
+			t.Fatalf("after two minutes not yet: %s", what)
+		}
+	}
+}
+
+// storageUsage returns the bytes of the chunks at a box, and in how many houses Anna's files are whole.
+func (h *testBox) storageUsage(t testing.TB) (bytes int64, houses int) {
+	r, _ := h.Status(t.Context()) // an empty one has none
+	for _, house := range r.Houses {
+		if house.IsLocal {
+			bytes = house.Boxes[0].UsedBytes
+		}
+	}
+	s, _ := r.SpaceByName("anna")
+	return bytes, len(s.Houses)
+}
+
+// TestQuota_MovesCopyToNewHouse: Cleo gives 0.02 GB while she keeps more of Anna's. Her box takes no more, Anna reads who
+// can help, and when a fourth house comes the copy moves there.
+func TestQuota_MovesCopyToNewHouse(t *testing.T) {
+	dir := t.TempDir()
+	mill, oak, hill, quay := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak"), newTestBox(t, dir, "hill"), newTestBox(t, dir, "quay")
+	p := newPhoneBrowser(t, "Anna", "")
+	p.createCircle(mill)
+	oak.joinByCLI(t, mill, "Oak Street", "ben")
+	hill.joinByCLI(t, mill, "Hill Farm", "cleo")
+	for i := range 4 {
+		mill.uploadFillerFile(t, "anna", annaPassword, fmt.Sprint("film", i))
+	}
+	eventually(t, "three houses have the films", func() bool { n, houses := hill.storageUsage(t); return n >= 4*fillerFileMB*1e6 && houses == 3 })
+
+	p.logIn(hill, "cleo", benPassword)
+	p.navigate(hill.URL() + "/box")
+	p.fillFields("given", "0.02")
+	p.tap("Save")
+	p.waitForText("Your box does as you say.")
+	eventually(t, "the box has counted", func() bool { r, _ := hill.Quota(t.Context()); return r.UsedByOthers > r.LimitBytes })
+	p.navigate(hill.URL() + "/box")
+	p.waitForText("more than the 20 MB that you give")
+	p.checkPage("box-over-given")
+	p.tap("Room for each person")
+	p.waitForText("Anna Brown, takes 24 MB")
+	p.checkPage("box-room")
+
+	had, _ := hill.storageUsage(t)
+	mill.uploadFillerFile(t, "anna", annaPassword, "film4")
+	p.logIn(mill, "anna", annaPassword)
+	p.navigate(mill.URL() + "/circle")
+	p.waitForText("Backed up in 2 houses.", "Hill Farm has no room for a copy", "takes 30 MB")
+	p.checkPage("circle-no-room")
+	if has, _ := hill.storageUsage(t); has != had {
+		t.Errorf("the box had %d bytes, and has %d", had, has)
+	}
+
+	quay.joinByCLI(t, mill, "Quay", "dora")
+	eventually(t, "the copy has moved", func() bool { n, houses := hill.storageUsage(t); return n == 0 && houses == 3 })
+	p.navigate(mill.URL() + "/circle")
+	p.waitForText("Backed up in 3 houses.", "complete in 3 houses (Mill Lane, Oak Street and Quay)")
+}
+
+// TestQuota_ReservesSpaceForKeeper: Anna fills Ben's small disk from her house, and his own pictures are taken all the same.
+func TestQuota_ReservesSpaceForKeeper(t *testing.T) {
+	smallDisk := t.TempDir()
+	if err := syscall.Mount("tmpfs", smallDisk, "tmpfs", 0, "size=240m,mode=700"); err != nil {
+		t.Fatalf("a small disk needs the right to mount: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := syscall.Unmount(smallDisk, 0); err != nil {
+			t.Errorf("unmount the small disk: %v", err)
+		}
+	})
+	mill, oak := newTestBox(t, t.TempDir(), "mill"), newTestBox(t, smallDisk, "oak")
+	p := newPhoneBrowser(t, "Anna", "")
+	p.createCircle(mill)
+	oak.joinByCLI(t, mill, "Oak Street", "ben")
+	eventually(t, "both houses decide", func() bool { r, _ := mill.Status(t.Context()); return r.IsFullyReplicated() })
+	for i := 0; mill.uploadFillerFile(t, "anna", annaPassword, fmt.Sprint("film", i)) == 2; i++ {
+	}
+	p.navigate(mill.URL() + "/")
+	p.waitForText("Oak Street has no room for a copy")
+	p.checkPage("home-no-room")
+
+	p.logIn(oak, "ben", benPassword)
+	p.navigate(oak.URL() + "/files")
+	p.waitForText("Nothing is here yet")
+	p.uploadFiles(writeDistinctPhotos(t, 3))
+	p.waitForText("3 files are here", "Kept in 2 houses")
+	p.checkPage("files-hen")
+	if copies := oak.uploadFillerFile(t, "ben", benPassword, "film"); copies != 2 {
+		t.Errorf("Ben's film is kept in %d houses", copies)
+	}
+}

@@ -1,0 +1,191 @@
+//go:build night
+
+package browser
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+)
+
+// TestShareLinks_CollectAndShowGuestPhotos: Anna asks for the photos of her guests. One sends hers over a line that breaks three
+// times, another without scripts. Anna's house burns, and a browser that never saw the circle opens a link at Ben's.
+func TestShareLinks_CollectAndShowGuestPhotos(t *testing.T) {
+	dir := t.TempDir()
+	mill, oak := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
+	anna, other := newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "a visitor", oak.HTTPAddr)
+	for _, page := range strings.Fields("hello claim home-alone invite-box ticket join joining ticket-asked joined home") { // other stories look at these
+		anna.checkedPages[page], other.checkedPages[page] = true, true
+	}
+	anna.createCircle(mill)
+	anna.pairWithFriend(other, oak)
+	uploadLink, album := anna.createUploadLink(mill)
+
+	pictures := writeDatedPhotos(t, 12, time.Date(2026, 7, 11, 18, 0, 0, 0, time.UTC), time.Hour)
+	video := uploadOverFlakyConnection(t, mill, uploadLink, pictures[:10])
+	other.clearCookies()
+	other.disableJavaScript()
+	other.navigate(oak.URL() + uploadLink)
+	other.fillFields("guest", "Uncle Bob")
+	other.runActions("choose photos", chooseFiles(pictures[10:]))
+	other.checkPage("guest")
+	other.tap("Add photos")
+	other.waitForText("Anna Brown has 2 photos from you")
+
+	anna.navigate(mill.URL() + "/files/" + album + "/Aunt%20May")
+	anna.waitForText("dance.mp4")
+	if n := evalJS[int](anna, `document.querySelectorAll("ul.files > li").length`); n != 11 {
+		t.Errorf("Aunt May has sent 11, and %d are there", n)
+	}
+	if got := anna.download(mill, "/get/"+album+"/Aunt%20May/dance.mp4"); !bytes.Equal(got, video) {
+		t.Errorf("%d bytes are not those of the film", len(got))
+	}
+	anna.shareFileAndFolder(mill, album, pictures[0])
+	viewLink := anna.createProtectedAlbumLink(mill, album)
+	anna.navigate(oak.URL() + viewLink)
+	anna.waitForText("This link has a password.")
+	mill.destroy(t)
+
+	other.noJS = false
+	other.setScriptsEnabled(true)
+	other.clearCookies()
+	other.openProtectedAlbumLink("http://redhen.local" + viewLink)
+	other.logIn(oak, "anna", annaPassword)
+	other.navigate(oak.URL() + "/links")
+	other.waitForText("takes photos")
+	other.checkPage("links")
+	other.tap("End it")
+	other.waitForText("The link has ended at this house only.")
+	other.checkPage("links-ended")
+	other.navigate("http://redhen.local" + viewLink)
+	other.waitForText("This link does not open any more.")
+	other.checkPage("visit-ended")
+}
+
+// scanShareLinkPath returns the path of the address that the QR code of the page has.
+func (p *phoneBrowser) scanShareLinkPath() string {
+	p.t.Helper()
+	u, err := url.Parse(p.scanQRCode())
+	if err != nil || !strings.HasPrefix(u.Path, "/s/") {
+		p.t.Fatalf("the code says %v: %v", u, err)
+	}
+	return u.Path
+}
+
+func (p *phoneBrowser) createUploadLink(at *testBox) (link, album string) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/albums")
+	p.tap("Send me your photos")
+	p.waitForText("What is the occasion?", "only on the Wi-Fi of its houses")
+	p.fillFields("title", "Anna and Tom’s wedding")
+	p.checkPage("link-ask")
+	p.tap("Make the link")
+	p.waitForText("Your link is ready.")
+	p.checkPage("link")
+	album = evalJS[string](p, `document.querySelector("main a[href^='/albums/']").pathname.split("/")[2]`)
+	p.tap("Cards for the tables")
+	p.waitForText("One sheet makes four cards.")
+	p.checkPage("link-cards")
+	link = p.scanShareLinkPath()
+	p.checkPrintLayout("link-cards-paper", 1)
+	return link, album
+}
+
+func uploadOverFlakyConnection(t testing.TB, to *testBox, link string, pictures []string) (video []byte) {
+	video = make([]byte, 24<<20)
+	rand.NewChaCha8([32]byte{}).Read(video)
+	copy(video, "\x00\x00\x00\x14ftypisom\x00\x00\x00\x00isom")
+	path := filepath.Join(t.TempDir(), "dance.mp4")
+	if err := os.WriteFile(path, video, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	at := to.HTTPAddr
+	for _, mb := range []int64{3, 11, 20} { // each breaks once
+		l := newFlakyProxy(t, at, mb<<20, time.Second)
+		at = l.listener.Addr().String()
+		t.Cleanup(func() {
+			if l.bytesSent.Load() < l.breakAfterBytes {
+				t.Errorf("the line did not break at %d MB", mb)
+			}
+		})
+	}
+	may := newPhoneBrowser(t, "Aunt May", at)
+	may.navigate("http://redhen.local" + link)
+	may.waitForText("Anna Brown would love to have your photos.")
+	may.checkPage("guest")
+	may.fillFields("guest", "Aunt May")
+	may.runActions("choose photos", chooseFiles(append([]string{path}, pictures...)))
+	may.waitForText("Anna Brown has 11 photos from you")
+	may.checkPage("guest-thanked")
+	return video
+}
+
+// shareFileAndFolder makes links to a file of her own and to a folder, and looks at what they open.
+func (p *phoneBrowser) shareFileAndFolder(at *testBox, album, picture string) {
+	p.t.Helper()
+	p.navigate(at.URL() + "/files")
+	p.uploadFiles([]string{writeTextFile(p.t, "Menu.txt", "soup"), picture})
+	p.waitForText("2 files are here")
+	p.navigate(at.URL() + "/albums/show?pick=/Menu.txt")
+	p.checkPage("link-show")
+	p.tap("Make a link")
+	p.tap("Make the link")
+	p.waitForText("Your link is ready.")
+	p.navigate(at.URL() + p.scanShareLinkPath())
+	p.waitForText("Menu.txt", "From Anna Brown")
+	p.checkPage("visit-file")
+	p.navigate(at.URL() + "/links/new?space=" + album + "&path=/Aunt+May")
+	p.tap("Make the link")
+	p.waitForText("Your link is ready.")
+	p.navigate(at.URL() + p.scanShareLinkPath())
+	p.waitForText("dance.mp4", "Download all")
+	p.checkPage("visit-folder")
+}
+
+func (p *phoneBrowser) createProtectedAlbumLink(at *testBox, album string) string {
+	p.t.Helper()
+	p.navigate(at.URL() + "/albums/" + album)
+	p.checkPage("link-album")
+	p.tap("Make a link")
+	p.waitForText("With places")
+	p.fillFields("password", "rice and roses")
+	p.checkPage("link-new")
+	p.tap("Make the link")
+	p.waitForText("Your link is ready.", "with a password")
+	return p.scanShareLinkPath()
+}
+
+func (p *phoneBrowser) openProtectedAlbumLink(link string) {
+	p.t.Helper()
+	p.navigate(link)
+	p.waitForText("This link has a password.")
+	p.checkPage("visit-password")
+	p.fillFields("password", "rice and roses")
+	p.tap("Open")
+	p.waitForText("Anna and Tom’s wedding", "From Anna Brown · 13 photos")
+	p.checkPage("visit")
+	p.runActions("open a photo", chromedp.Click(`img[alt="IMG_1001.jpg"]`, chromedp.NodeVisible))
+	p.waitForJSCondition("the next is fetched ahead", `document.querySelector(".view .after")?.naturalWidth`)
+	p.checkPageBriefly("visit-photo")
+	p.swipeLeft()
+	p.waitForJSCondition("the next is seen", `document.querySelector(".view img[alt='IMG_1002.jpg']")?.naturalWidth`)
+	p.tap("Back to the photos")
+	p.waitForText("Download all")
+	p.tap("Choose several")
+	p.runActions("choose a photo", chromedp.Click(`img[alt="IMG_1001.jpg"]`, chromedp.NodeVisible))
+	const zip = `(async form => {
+		form.addEventListener("submit", event => event.preventDefault());
+		form.querySelector(".deed").click();
+		return (await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) })).text();
+	})(document.querySelector("form.chosen")).then(zip => zip.startsWith("PK") && zip.includes("IMG_1001.jpg") && !zip.includes("IMG_1002.jpg"))`
+	if !evalJS[bool](p, zip) {
+		p.t.Error("the zip is not that of the chosen photo")
+	}
+}

@@ -1,0 +1,100 @@
+//go:build night
+
+package browser
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/fstest"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+
+	"redhen/appliance/frontend/api"
+)
+
+// TestDesktop_DropsFolderAndOpensManyTabs: people drop whole folders, and never close a tab.
+func TestDesktop_DropsFolderAndOpensManyTabs(t *testing.T) {
+	box := newTestBox(t, t.TempDir(), "mill")
+	if err := box.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "mill", Keeper: api.KeeperCredentials{Login: "anna", Password: annaPassword}}); err != nil {
+		t.Fatal(err)
+	}
+	p := newPhoneBrowser(t, "Anna", "")
+	p.logIn(box, "anna", annaPassword)
+	p.setDesktopMode(true)
+	p.dropFolder(box)
+	for range 8 { // a browser has six connections for all of them
+		ctx, cancel := chromedp.NewContext(p.ctx)
+		defer cancel()
+		if err := chromedp.Do(ctx); err != nil {
+			t.Fatal(err)
+		}
+		tab := &phoneBrowser{t: t, ctx: ctx, name: p.name}
+		tab.navigate(box.URL() + "/")
+		tab.waitForText("Is everything safe?")
+	}
+}
+
+// dropFolder drags one from the disk onto the page: all that is in it arrives.
+func (p *phoneBrowser) dropFolder(at *testBox) {
+	p.t.Helper()
+	dir := filepath.Join(p.t.TempDir(), "Holiday")
+	if err := os.CopyFS(dir, fstest.MapFS{"a.txt": {}, "Sea #1/Möwe 100%.txt": {Data: []byte("gull")}, "Later": {Mode: os.ModeDir}}); err != nil {
+		p.t.Fatal(err)
+	}
+	p.navigate(at.URL() + "/files")
+	p.waitForText("Nothing is here yet")
+	data := &input.DragData{Items: []*input.DragDataItem{}, Files: []string{dir}, DragOperationsMask: 1}
+	for _, step := range []input.DispatchDragEventParams{{Type: "dragEnter"}, {Type: "dragOver"}, {Type: "drop"}} {
+		step.X, step.Y, step.Data = 400, 300, data
+		callCDP(p, "drag a folder", input.DispatchDragEvent, step)
+	}
+	p.waitForText("2 files are here.")
+	p.navigate(at.URL() + "/files/anna/Holiday")
+	p.waitForText("a.txt", "Sea #1", "Later")
+	if got := p.download(at, "/get/anna/Holiday/Sea%20%231/M%C3%B6we%20100%25.txt"); string(got) != "gull" {
+		p.t.Errorf("in the inner folder: %q", got)
+	}
+}
+
+// TestLayout_FitsGermanAndLongNames: longer words fit a phone, too; and a mistake is in sight.
+func TestLayout_FitsGermanAndLongNames(t *testing.T) {
+	dir := t.TempDir()
+	mill, far := newTestBox(t, dir, "mill"), newTestBox(t, dir, "far")
+	p := newPhoneBrowser(t, "Käthe", "")
+	callCDP(p, "speak German", emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: evalJS[string](p, "navigator.userAgent"), AcceptLanguage: "de-AT"})
+	p.navigate(mill.URL() + "/claim")
+	p.fillFields("circle", "Schrebergartenvereinsgemeinschaft", "house", "Obermühlenhammerwerkstraße 12", "person", "Käthe Weiß", "password", "kurz")
+	p.tap("Beginnen")
+	p.waitForText("leicht zu erraten")
+	p.waitForStableText()
+	if !evalJS[bool](p, `(r => document.activeElement.name == "password" && r.top > 0 && r.bottom < innerHeight)(document.getElementById("e-password").getBoundingClientRect())`) {
+		t.Error("the reason is out of sight, or its field has no focus")
+	}
+	p.checkPage("de-claim-wrong")
+	p.fillFields("password", annaPassword)
+	p.tap("Beginnen")
+	p.waitForText("Willkommen, Käthe Weiß")
+	p.visitAndCheckPage(mill.URL(), "de-forgot", "/forgot", "Passwort vergessen?")
+	ticket, err := mill.InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	join := api.JoinRequest{Ticket: ticket.Text, House: "Дом бабушки у широкой реки", Box: "far", Keeper: api.KeeperCredentials{Login: "ben", Password: benPassword}}
+	if err := far.JoinCircle(t.Context(), join, func(api.JoinProgress) {}); err != nil {
+		t.Fatal(err)
+	}
+	p.visitAndCheckPage(mill.URL(), "de-home", "/", "In 2 Häusern gesichert.")
+	p.visitAndCheckPage(mill.URL(), "de-circle", "/circle", "Häuser")
+	p.visitAndCheckPage(mill.URL(), "de-me", "/me", "Sprache")
+	p.navigate(mill.URL() + "/files")
+	p.uploadFiles(writeDistinctPhotos(t, 3))
+	p.waitForText("3 Dateien sind da.")
+	p.tap("Neuer Ordner")
+	p.fillFields("folder", "2023/24")
+	p.tap("Anlegen")
+	p.waitForText("So kann hier keine Datei heißen.")
+	p.checkPage("de-files-wrong")
+}

@@ -1,0 +1,227 @@
+//go:build e2e
+
+package clients
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/health/status"
+)
+
+// flipBit turns one bit of a file.
+func flipBit(t testing.TB, file string, offset int64) {
+	t.Helper()
+	f, err := os.OpenFile(file, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var b [1]byte
+	if _, err := f.ReadAt(b[:], offset); err != nil {
+		t.Fatal(err)
+	}
+	b[0] ^= 0x10
+	if _, err := f.WriteAt(b[:], offset); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// flipBitInMatches turns one bit of what a file of a folder has in the given bytes, and
+// returns the name of the file. An old copy of the bytes, which the file no longer
+// uses, is flipped as well: which one is in use only its owner knows.
+func flipBitInMatches(t testing.TB, pattern string, needle []byte) string {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		b, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for at := 0; ; at += len(needle) {
+			next := bytes.Index(b[at:], needle)
+			if next < 0 && at > 0 {
+				return file
+			}
+			if next < 0 {
+				break
+			}
+			at += next
+			flipBit(t, file, int64(at+len(needle)/2))
+		}
+	}
+	t.Fatalf("%q is in none of %v", needle, files)
+	return ""
+}
+
+// the words of the report about a fault.
+func faultText(f status.Fault) string {
+	return fmt.Sprintf("%s %s %s %s", f.Description, f.DataLoss, f.SelfHealing, f.Action)
+}
+
+// faultCLIText is the same as redhen status shows it: each answer behind its question.
+func faultCLIText(f status.Fault) string {
+	return fmt.Sprintf("%s\n    Is anything lost? %s\n    What heals by itself: %s\n    The one thing to do: %s\n", f.Description, f.DataLoss, f.SelfHealing, f.Action)
+}
+
+// wantFault waits until a box reports the fault, and checks every word of it: in
+// the report, and in what a person reads.
+func (c *testCircle) wantFault(i int, code status.FaultCode, want string) {
+	c.t.Helper()
+	var got []string
+	shown := map[string]string{}
+	c.waitForStatus(i, "it says "+string(code), func(r status.Report) bool {
+		got = nil
+		for _, f := range r.Faults {
+			if f.Code == code {
+				got = append(got, faultText(f))
+				shown[faultText(f)] = faultCLIText(f)
+			}
+		}
+		return len(got) > 0
+	})
+	if !slices.Contains(got, want) {
+		c.t.Errorf("%s says\n%s\nwant\n%s", boxNames()[i], strings.Join(got, "\n"), want)
+		return
+	}
+	if output := c.statusOutput(i); !strings.Contains(output, shown[want]) {
+		c.t.Errorf("redhen status at %s:\n%s\nwant in it\n%s", boxNames()[i], output, shown[want])
+	}
+}
+
+// wantFaultCleared checks that a box no longer reports a fault.
+func (c *testCircle) wantFaultCleared(i int, code status.FaultCode) {
+	c.t.Helper()
+	c.waitForStatus(i, "it no longer says "+string(code), func(r status.Report) bool {
+		return !slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == code })
+	})
+}
+
+// TestCorruption_RepairsChunk: the disk of a box changes one bit of somebody's file.
+func TestCorruption_RepairsChunk(t *testing.T) {
+	t.Parallel()
+	c := newCircle(t, 3)
+	video := c.putFile(0, "film.mkv", 1, 3<<20)
+	c.waitUntilReplicated(1)
+	chunks, err := filepath.Glob(filepath.Join(c.boxes[1].StateDir, "chunks", "??", strings.Repeat("?", 64)))
+	if err != nil || len(chunks) != 3 {
+		t.Fatalf("chunks %v, %v", chunks, err)
+	}
+	flipBit(t, chunks[1], 12345)
+	c.wantFile(1, "film.mkv", video.hash)
+	c.wantFault(1, status.CodeChunksRepaired, "One piece of the files of Mia had gone bad on the disk of finch, and was fetched again from another house. "+
+		"Nothing is lost. It is mended already. If this comes back often, replace the card or disk of finch.")
+	if output := c.statusOutput(2); !strings.Contains(output, "had gone bad on the disk of finch") {
+		t.Errorf("another box does not say it:\n%s", output)
+	}
+	b, err := os.ReadFile(chunks[1])
+	if sum := hashString(string(b)); err != nil || hex.EncodeToString(sum[:]) != filepath.Base(chunks[1]) {
+		t.Errorf("the piece is not whole again: %v", err)
+	}
+	c.waitUntilReplicated(1)
+}
+
+// TestCorruption_RepairsCatalog: the disk of a box changes one bit of its list of somebody's files.
+func TestCorruption_RepairsCatalog(t *testing.T) {
+	t.Parallel()
+	c := newCircle(t, 3)
+	want := map[string]fileHash{}
+	for i := range 50 {
+		name := fmt.Sprintf("a name that is easily found %02d.txt", i)
+		want[name] = c.putFile(i%3, name, uint64(i), int64(i*1000)).hash
+	}
+	c.waitUntilReplicated(0)
+	for _, b := range c.boxes {
+		b.Stop()
+	}
+	file := flipBitInMatches(t, filepath.Join(c.boxes[1].StateDir, "shards", "*.db"), []byte("a name that is easily found 07.txt"))
+	c.restartBox(1)
+	c.wantFault(1, status.CodeStateRebuilt, "The list of the files of Mia had gone bad on the disk of finch, and was made whole again. "+
+		"This by itself loses nothing. It is mended already. If this comes back often, replace the card or disk of finch.")
+	c.restartBox(0)
+	c.restartBox(2)
+	c.waitUntilReplicated(1)
+	if quarantined, err := filepath.Glob(file + ".damaged-*"); err != nil || len(quarantined) != 1 {
+		t.Errorf("the damaged list is not kept aside: %v, %v", quarantined, err)
+	}
+	c.wantFilesEverywhere(want)
+	c.checkWritesReplicate()
+}
+
+// TestCorruption_RepairsRaftLogWithTwoBoxes: the disk of one of two boxes changes one bit of what it noted. Neither decides alone,
+// and nobody does anything: the other one knows what it had promised.
+func TestCorruption_RepairsRaftLogWithTwoBoxes(t *testing.T) {
+	t.Parallel()
+	c := newCircle(t, 2)
+	want := map[string]fileHash{}
+	for i := range 50 {
+		name := fmt.Sprintf("a name that is easily found %02d.txt", i)
+		want[name] = c.putFile(i%2, name, uint64(i), int64(i*1000)).hash
+	}
+	c.waitUntilReplicated(0)
+	for _, b := range c.boxes {
+		b.Stop()
+	}
+	flipBitInMatches(t, filepath.Join(c.boxes[1].StateDir, "raftlog", "*.seg"), []byte("a name that is easily found 07.txt"))
+	c.restartBox(1)
+	c.wantFault(1, status.CodeLogRepairBlocked, "The disk of finch at Oak Street damaged what the box had noted last, and "+
+		"Mill Lane cannot be reached to make that good. "+
+		"Nothing that another house has too. What was written at Oak Street alone in the last moments may be. "+
+		"As soon as Mill Lane can be reached, finch takes part again by itself. "+
+		"Until then it shows files as it knew them last. "+
+		"Look whether redhen is switched on and online at Mill Lane.")
+	c.restartBox(0)
+	began := time.Now()
+	c.waitUntilReplicated(1)
+	t.Logf("healed %.1f s after the other was there", time.Since(began).Seconds())
+	c.wantFaultCleared(1, status.CodeLogRepairBlocked)
+	c.wantFaultCleared(1, status.CodeLogDamaged)
+	c.wantFault(1, status.CodeLogRepaired, "What finch had noted last had gone bad on its disk, and was replaced by what the other houses have. "+
+		"Nothing is lost. It is mended already. If this comes back often, replace the card or disk of finch.")
+	if quarantined, err := filepath.Glob(filepath.Join(c.boxes[1].StateDir, "raftlog.damaged-*")); err != nil || len(quarantined) != 1 {
+		t.Errorf("the damaged log is not kept aside: %v, %v", quarantined, err)
+	}
+	c.wantFilesEverywhere(want)
+	c.checkWritesReplicate()
+}
+
+// wantFilesEverywhere checks files at every box.
+func (c *testCircle) wantFilesEverywhere(files map[string]fileHash) {
+	c.t.Helper()
+	for i := range c.boxes {
+		got := c.hashRemoteTree(i, "")
+		for name, want := range files {
+			if actual := got[name]; actual != want {
+				c.t.Errorf("%s at %s: %x, want %x", name, boxNames()[i], actual[:4], want[:4])
+			}
+		}
+	}
+}
+
+// checkWritesReplicate writes at every box and reads at every box.
+func (c *testCircle) checkWritesReplicate() {
+	c.t.Helper()
+	for i := range c.boxes {
+		name := "written after at " + boxNames()[i]
+		a := c.putDurable(i, name, uint64(1000+i), 70_000)
+		for j := range c.boxes {
+			c.eventually(name+" is at "+boxNames()[j], func(ctx context.Context) error {
+				if got, err := c.downloadHash(ctx, j, name); err != nil || got != a.hash {
+					return fmt.Errorf("%x, %w", got[:4], err)
+				}
+				return nil
+			})
+		}
+	}
+}

@@ -1,0 +1,152 @@
+//go:build night
+
+package clients
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"redhen/appliance/appliancetest/corrupt"
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
+)
+
+// The table under "Damage" in raftnode/DESIGN.md holds for the real program: all files of a row suffer
+// one of its harms, while the friends are away; then they come.
+func TestDamageTable_MatchesRealBinary(t *testing.T) {
+	design, err := os.ReadFile("../../../../raftnode/DESIGN.md")
+	rows, readErr := corrupt.ParseDamageTable(string(design))
+	if err := errors.Join(err, readErr); err != nil {
+		t.Fatal(err)
+	}
+	c := damageFixture{testCircle: newCircle(t, 3), snapshotDir: t.TempDir(), replicatedFiles: map[string]fileHash{}, pendingFiles: map[string]fileHash{}}
+	c.simulateDay(1)
+	c.replaceDir(c.yesterdayDir(), c.boxes[0].StateDir)
+	for i := range c.boxes {
+		c.restartBox(i)
+	}
+	c.simulateDay(2)
+	for i, b := range c.boxes {
+		c.replaceDir(filepath.Join(c.snapshotDir, boxNames()[i]), b.StateDir)
+	}
+	for i, row := range rows {
+		h := row.Damages[i%len(row.Damages)]
+		t.Run(fmt.Sprintf("%s/%s", row.CombinedFileGroup().Name, h), func(sub *testing.T) {
+			c.t = sub
+			defer func() { boxproc.StopAll(c.boxes...); c.t = t }()
+			c.checkRow(row, h)
+		})
+	}
+}
+
+// damageFixture is a circle with copies of its disks; the first box is the one to be harmed.
+type damageFixture struct {
+	*testCircle
+	snapshotDir     string
+	replicatedFiles map[string]fileHash // that all houses have
+	pendingFiles    map[string]fileHash // that were written while the first was apart
+}
+
+// corruptionMarker is in the circle's records, and in the names of the files.
+const corruptionMarker = "all her programs"
+
+func (c damageFixture) yesterdayDir() string { return filepath.Join(c.snapshotDir, "yesterday") }
+
+func (c damageFixture) replaceDir(to, from string) {
+	if err := errors.Join(os.RemoveAll(to), corrupt.CopyStateDir(to, from)); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// simulateDay has the first box write, together and then apart; all go off.
+func (c damageFixture) simulateDay(day uint64) {
+	write := func(into map[string]fileHash, size int64) {
+		name := fmt.Sprintf("%s %d %d", corruptionMarker, day, size)
+		into[name] = c.putFile(0, name, day, size).hash
+	}
+	maps.Copy(c.replicatedFiles, c.pendingFiles)
+	clear(c.pendingFiles)
+	c.waitUntilReplicated(0)
+	write(c.replicatedFiles, 100)
+	write(c.replicatedFiles, 100_000)
+	c.waitUntilReplicated(0)
+	boxproc.StopAll(c.boxes...)
+	c.restartBox(0)
+	write(c.pendingFiles, 200)
+	write(c.pendingFiles, 300)
+	c.boxes[0].Stop()
+}
+
+func (c damageFixture) checkRow(row corrupt.Row, h corrupt.Damage) {
+	for i, b := range c.boxes {
+		c.replaceDir(b.StateDir, filepath.Join(c.snapshotDir, boxNames()[i]))
+	}
+	if _, err := (corrupt.Disk{Dir: c.boxes[0].StateDir, EarlierCopyDir: c.yesterdayDir(), Marker: corruptionMarker}).ApplyDamage(h, row.CombinedFileGroup().Kinds); err != nil {
+		c.t.Fatal(err)
+	}
+	files := maps.Clone(c.replicatedFiles)
+	maps.Copy(files, c.pendingFiles)
+	c.restartBox(0)
+	works := c.probeReadsAndWrites(files)
+	cell := row.Expectations[corrupt.PeersOffline]
+	if i := slices.Index(cell.RequiredFaults, status.CodeDataMissing); i >= 0 { // with friends, said after five minutes
+		cell.RequiredFaults, cell.OptionalFaults = slices.Delete(slices.Clone(cell.RequiredFaults), i, i+1), append(slices.Clone(cell.OptionalFaults), status.CodeDataMissing)
+	}
+	c.eventually("it is as the table says", func(context.Context) error {
+		return cell.CheckFaults(c.firstBoxFaults(), append(corrupt.PeersOffline.BaselineFaults(), hostMachineFaultCodes()...)...)
+	})
+	if !cell.Availability.Allows(works) {
+		c.t.Errorf("works: %s; the table has %s", works, cell.Availability)
+	}
+	if row.NeedsKeeper {
+		return
+	}
+	if row.LosesData {
+		files = c.replicatedFiles
+	}
+	c.restartBox(1)
+	c.restartBox(2)
+	for i := range c.boxes {
+		for name, want := range files {
+			c.eventually(name+" is at "+boxNames()[i], func(ctx context.Context) error {
+				if got, err := c.downloadHash(ctx, i, name); got != want {
+					return errors.Join(errors.New("not its bytes"), err)
+				}
+				return nil
+			})
+		}
+	}
+	c.checkWritesReplicate()
+}
+
+// firstBoxFaults are those of the first box, which may be stuck.
+func (c damageFixture) firstBoxFaults() []status.Fault {
+	if info, err := c.boxes[0].BoxInfo(c.ctx); err == nil && !info.DegradedReason.IsZero() {
+		return []status.Fault{{Code: status.FaultCode(info.DegradedReason.Code)}}
+	}
+	return c.statusReport(0).Faults
+}
+
+// probeReadsAndWrites tries what a program can do at the first box.
+func (c damageFixture) probeReadsAndWrites(files map[string]fileHash) corrupt.Availability {
+	read := 0
+	for name, want := range files {
+		if a, err := c.davRequest(c.ctx, 0, http.MethodGet, name, nil); err == nil && a.hash == want {
+			read++
+		}
+	}
+	a, err := c.davRequest(c.ctx, 0, http.MethodPut, "after", newSeededReader(9, 70_000))
+	return corrupt.ObservedAvailability(read, len(files), err == nil && a.statusCode == http.StatusCreated)
+}
+
+// hostMachineFaultCodes is what a box may say of the computer on which the test runs.
+func hostMachineFaultCodes() []status.FaultCode {
+	return []status.FaultCode{status.CodeDiskNearlyFull, status.CodeDiskErrors, status.CodeDiskWorn, status.CodeBetterDiskAvailable, status.CodeOverheating, status.CodeSameHouse}
+}

@@ -1,0 +1,192 @@
+//go:build e2e
+
+package clients
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
+)
+
+// mountSmallDisk makes dir a disk of its own, of some MiB, and returns how to give it
+// another size.
+func mountSmallDisk(t testing.TB, dir string, mib int) (resize func(mib int)) {
+	t.Helper()
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	mount := func(mib int, flags uintptr) error {
+		return syscall.Mount("tmpfs", dir, "tmpfs", flags, fmt.Sprintf("size=%dm,mode=700", mib))
+	}
+	if err := mount(mib, 0); err != nil {
+		t.Fatalf("a small disk needs the right to mount (%v)", err)
+	}
+	t.Cleanup(func() {
+		if err := syscall.Unmount(dir, 0); err != nil {
+			t.Errorf("unmount the small disk: %v", err)
+		}
+	})
+	return func(mib int) {
+		t.Helper()
+		if err := mount(mib, syscall.MS_REMOUNT); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// fillDisk writes a foreign file until there is no room at all.
+func fillDisk(t testing.TB, dir string) (file string) {
+	t.Helper()
+	file = filepath.Join(dir, "something else")
+	f, err := os.Create(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	for _, size := range []int{1 << 20, 4 << 10, 1} {
+		for block := make([]byte, size); err == nil; {
+			_, err = f.Write(block)
+		}
+		if !isDiskFull(err) {
+			t.Fatal(err)
+		}
+		err = nil
+	}
+	return file
+}
+
+func isDiskFull(err error) bool {
+	e, ok := err.(*os.PathError)
+	return ok && e.Err == syscall.ENOSPC
+}
+
+// TestFullDisk_LosesNoAcknowledgedWrite has rclone fill a box's small disk: the rest passes on to the houses
+// with room, the person is told, and what fits nowhere is refused; on a disk without
+// a single byte left it still shows its pages, takes small files, and starts again; with a larger disk
+// everything goes on, and nothing that was answered is lost.
+func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	smallDir := filepath.Join(dir, "box-1")
+	resize := mountSmallDisk(t, smallDir, 176)
+	mountSmallDisk(t, filepath.Join(dir, "box-2"), 384)
+	mountSmallDisk(t, filepath.Join(dir, "box-3"), 384)
+	c := startUnclaimedBoxes(t, dir, 3)
+	c.bootstrap()
+	c.waitUntilReplicated(0)
+
+	const files, size = 40, 3 << 20
+	sourceDir := t.TempDir()
+	sums := map[string]fileHash{}
+	for i := range files {
+		src, name := newSeededReader(uint64(i), size), fmt.Sprintf("film %02d.mkv", i)
+		b, err := io.ReadAll(src)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sums[name] = src.hash()
+		if err := os.WriteFile(filepath.Join(sourceDir, name), b, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	rclone := c.rcloneRunner(t, 0)
+	copyAll := []string{"copy", "-v", "--retries", "1", "--low-level-retries", "1", "--transfers", "2", sourceDir, "box:films"}
+	out, err := rclone(slices.Clone(copyAll)...)
+	confirmed := regexp.MustCompile(`(?m)(film \d+\.mkv): Copied`).FindAllStringSubmatch(out, -1)
+	if err != nil || len(confirmed) != files {
+		t.Fatalf("rclone saved %d of %d files: %v\n%s", len(confirmed), files, err, boxproc.LastLines(out, 25))
+	}
+	wantIntact := func(at int) {
+		t.Helper()
+		for _, m := range confirmed {
+			c.wantFile(at, "films/"+m[1], sums[m[1]])
+		}
+	}
+	wantIntact(0)
+	wantIntact(1)
+
+	wantRejection := func() {
+		t.Helper()
+		a, err := c.davRequest(c.ctx, 0, http.MethodPut, "refused.bin", newSeededReader(9, 100_000), "X-Expected-Entity-Length", fmt.Sprint(int64(10e9)))
+		if err != nil || a.statusCode != http.StatusInsufficientStorage || !strings.Contains(a.body, "There is no room left for this. Nothing was changed or lost.") {
+			t.Errorf("what fits nowhere: %v, %v", a, err)
+		}
+		// Right after a restart the box has heard only some houses, and the sentence is about that.
+		c.waitForStatus(0, "the disk is full", func(r status.Report) bool {
+			return strings.Contains(r.SummaryText, "This house is full.") &&
+				slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeDiskFull })
+		})
+		output := c.statusOutput(0)
+		if !strings.Contains(output, "The disk of hen is full") || !strings.Contains(output, "if enough other houses have room for it") {
+			t.Errorf("redhen status says:\n%s", output)
+		}
+	}
+	wantRejection()
+	huge := filepath.Join(t.TempDir(), "huge.mkv")
+	if err := errors.Join(os.WriteFile(huge, nil, 0o600), os.Truncate(huge, 300<<20)); err != nil { // all a hole
+		t.Fatal(err)
+	}
+	out, err = rclone("copy", "--retries", "1", "--low-level-retries", "1", huge, "box:films")
+	if err == nil || !strings.Contains(out, "507") || !strings.Contains(out, "There is no room left for this.") {
+		t.Errorf("rclone with what fits nowhere: %v\n%s", err, boxproc.LastLines(out, 15))
+	}
+	t.Logf("redhen status says:\n%s", c.statusOutput(0))
+	c.putDurable(1, "at another house.bin", 100, 2<<20)
+
+	fillerFile := fillDisk(t, smallDir)
+	wantRejection()
+	others := map[string]fileHash{"small.txt": c.putDurable(0, "small.txt", 10, 10).hash}
+	for i := range 30 {
+		name := fmt.Sprintf("while full %02d.bin", i)
+		others[name] = c.putDurable(1, name, uint64(200+i), 12_000).hash
+	}
+	wantIntact(0)
+	c.boxes[0].Kill()
+	c.restartBox(0)
+	wantRejection()
+	c.eventually("a small file is taken again", func(ctx context.Context) error {
+		a, err := c.davRequest(ctx, 0, http.MethodPut, "small too.txt", strings.NewReader("eggs"))
+		if err == nil && a.statusCode == http.StatusInsufficientStorage { // until it has found its friends
+			return errors.New(a.body)
+		}
+		if err != nil || a.copies() < 2 {
+			t.Errorf("a small file after a start on the full disk: %v, kept %d, %v", a, a.copies(), err)
+		}
+		return nil
+	})
+	others["small too.txt"] = hashString("eggs")
+	wantIntact(0)
+
+	if err := os.Remove(fillerFile); err != nil {
+		t.Fatal(err)
+	}
+	resize(1024)
+	c.eventually("there is room again", func(context.Context) error {
+		out, err := rclone(slices.Clone(copyAll)...)
+		if err != nil {
+			err = fmt.Errorf("rclone: %w\n%s", err, boxproc.LastLines(out, 15))
+		}
+		return err
+	})
+	c.waitUntilReplicated(0)
+	for i := range c.boxes {
+		for name, s := range sums {
+			c.wantFile(i, "films/"+name, s)
+		}
+		for name, s := range others {
+			c.wantFile(i, name, s)
+		}
+	}
+}

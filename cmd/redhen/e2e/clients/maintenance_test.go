@@ -1,0 +1,114 @@
+//go:build e2e
+
+package clients
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
+)
+
+// runCLI runs the command at a box, and returns what a person reads.
+func (c *testCircle) runCLI(i int, stdin string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, 2*waitTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, os.Getenv(boxproc.ProgramEnvVar), append([]string{"--state", c.boxes[i].StateDir}, args...)...)
+	cmd.Stdin = strings.NewReader(stdin)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// TestScrubCommand_RepairsCorruptAndMissingChunks: what has rotted on the disk, and what somebody removed there, is
+// found by redhen scrub, although nobody read it, and comes from another house.
+func TestScrubCommand_RepairsCorruptAndMissingChunks(t *testing.T) {
+	t.Parallel()
+	c := newCircle(t, 3)
+	video := c.putFile(0, "film.mkv", 1, 3<<20)
+	c.waitUntilReplicated(1)
+	chunks, err := filepath.Glob(filepath.Join(c.boxes[1].StateDir, "chunks", "??", strings.Repeat("?", 64)))
+	if err != nil || len(chunks) != 3 {
+		t.Fatalf("chunks %v, %v", chunks, err)
+	}
+	flipBit(t, chunks[0], 12345)
+	if err := os.Remove(chunks[2]); err != nil {
+		t.Fatal(err)
+	}
+	out, err := c.runCLI(1, "", "scrub")
+	if err != nil || !strings.Contains(out, "1 piece had gone bad, and came again from another house. Nothing is lost.") {
+		t.Errorf("%v\n%s", err, out)
+	}
+	c.waitUntilReplicated(1)
+	if out, err = c.runCLI(1, "", "scrub"); err != nil || !strings.Contains(out, "All is good.") {
+		t.Errorf("again: %v\n%s", err, out)
+	}
+	c.wantFile(1, "film.mkv", video.hash)
+	c.eventually("the diary tells it", func(context.Context) error {
+		out, err := c.runCLI(2, "", "diary")
+		if err == nil && !strings.Contains(out, "Finch read everything again that it keeps") {
+			err = missingTextError(out)
+		}
+		return err
+	})
+}
+
+type missingTextError string
+
+func (e missingTextError) Error() string { return "not in " + string(e) }
+
+// TestDrillCommand_OtherHousesKeepWorking: a house plays dead, by the word of a keeper of another one, and
+// people carry on.
+func TestDrillCommand_OtherHousesKeepWorking(t *testing.T) {
+	t.Parallel()
+	c := newCircle(t, 3)
+	out, err := c.runCLI(0, testPassword+"\n", "drill", "Oak Street", "--keeper", "anna")
+	if err != nil || !strings.Contains(out, "Oak Street played dead for a minute, and people carried on at hen and wren: log in, read and write. It is back by itself. Nothing is lost.") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	t.Log(out)
+	for i := range 3 {
+		if out, err := c.runCLI(i, "", "drill", "--last"); err != nil || !strings.Contains(out, "begun by anna") {
+			t.Errorf("%s knows of no drill: %v\n%s", boxNames()[i], err, out)
+		}
+	}
+	if output := c.statusOutput(2); !strings.Contains(output, "Last fire drill: Oak Street") {
+		t.Errorf("status does not tell it:\n%s", output)
+	}
+	c.waitUntilReplicated(2)
+}
+
+// TestDrill_EndsAfterInitiatorIsKilled: the box that ordered a drill is killed in its middle, and the
+// house that plays dead comes back all the same.
+func TestDrill_EndsAfterInitiatorIsKilled(t *testing.T) {
+	t.Parallel()
+	c := newCircle(t, 3)
+	begun := time.Now()
+	_, err := c.boxes[2].RunDrill(c.ctx, api.DrillRequest{House: houseNames()[0], Keeper: "cleo", Password: testPassword}, func(s api.DrillProgress) {
+		if s.Stage == "silent" {
+			c.boxes[2].Kill()
+		}
+	})
+	if err == nil {
+		t.Fatal("the drill went on without the box that ordered it")
+	}
+	c.waitForStatus(1, "Mill Lane is back", func(r status.Report) bool {
+		for _, h := range r.Houses {
+			if h.Name == houseNames()[0] {
+				return h.Connection.Kind != status.ConnOffline
+			}
+		}
+		return false
+	})
+	if took := time.Since(begun); took < 45*time.Second {
+		t.Errorf("back after %v", took)
+	}
+	c.restartBox(2)
+	c.waitUntilReplicated(1)
+}

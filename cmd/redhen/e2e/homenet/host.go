@@ -1,0 +1,57 @@
+package homenet
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"os"
+	"os/exec"
+	"runtime"
+
+	"golang.org/x/sys/unix"
+)
+
+// Host is a computer at a home's network.
+type Host struct {
+	Namespace string
+	Address   netip.Addr
+}
+
+// Command is a program that runs there.
+func (p Host) Command(ctx context.Context, name string, args ...string) *exec.Cmd {
+	return exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", p.Namespace, name}, args...)...)
+}
+
+// Dial connects as a program there would, to an address without a name.
+func (p Host) Dial(ctx context.Context, network, addr string) (c net.Conn, err error) {
+	nsErr := p.runInNamespace(func() { c, err = new(net.Dialer).DialContext(ctx, network, addr) })
+	if nsErr != nil {
+		return nil, nsErr
+	}
+	return c, err
+}
+
+// runInNamespace calls fn in the namespace: what is opened there stays there.
+func (p Host) runInNamespace(fn func()) error {
+	originalNS, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return err
+	}
+	defer originalNS.Close()
+	hostNS, err := os.Open("/run/netns/" + p.Namespace)
+	if err != nil {
+		return err
+	}
+	defer hostNS.Close()
+	runtime.LockOSThread()
+	if err := unix.Setns(int(hostNS.Fd()), unix.CLONE_NEWNET); err != nil {
+		runtime.UnlockOSThread()
+		return err
+	}
+	fn()
+	if err := unix.Setns(int(originalNS.Fd()), unix.CLONE_NEWNET); err != nil {
+		return err // the thread stays locked, and ends with its goroutine
+	}
+	runtime.UnlockOSThread()
+	return nil
+}

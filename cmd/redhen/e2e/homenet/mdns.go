@@ -1,0 +1,98 @@
+package homenet
+
+import (
+	"net"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+// mdnsGroupAddr is where questions for NAME.local go (RFC 6762).
+var mdnsGroupAddr = net.UDPAddr{IP: net.IPv4(224, 0, 0, 251), Port: 5353}
+
+// StartMDNSResolver has a computer find NAME.local as every phone does: it asks all that are on
+// its network. Programs there ask a name server at 127.0.0.1, which asks on. Other names
+// lead nowhere.
+func (p Host) StartMDNSResolver(t testing.TB) {
+	t.Helper()
+	var c net.PacketConn
+	var err error
+	if nsErr := p.runInNamespace(func() { c, err = net.ListenPacket("udp4", "127.0.0.1:53") }); nsErr != nil || err != nil {
+		t.Fatal("listen for names: ", nsErr, err)
+	}
+	server := &dns.Server{PacketConn: c, Handler: dns.HandlerFunc(p.serveDNS)}
+	done := make(chan struct{})
+	go func() {
+		server.ActivateAndServe() // until its socket is closed
+		close(done)
+	}()
+	t.Cleanup(func() { c.Close(); <-done })
+}
+
+// serveDNS answers one question of a program.
+func (p Host) serveDNS(w dns.ResponseWriter, query *dns.Msg) {
+	reply := new(dns.Msg).SetReply(query)
+	defer w.WriteMsg(reply)
+	if len(query.Question) != 1 || !strings.HasSuffix(strings.ToLower(query.Question[0].Name), ".local.") {
+		reply.Rcode = dns.RcodeNameError
+		return
+	}
+	q := query.Question[0]
+	if q.Qtype != dns.TypeA {
+		return // boxes have addresses of the other kind, too; none is known here
+	}
+	found, ok := p.queryMDNS(q.Name)
+	if !ok {
+		reply.Rcode = dns.RcodeNameError
+		return
+	}
+	reply.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 1}, A: found.AsSlice()}}
+}
+
+// queryMDNS asks everybody on the network three times, as RFC 6762 has it, and takes the first answer.
+func (p Host) queryMDNS(name string) (found netip.Addr, ok bool) {
+	var c net.PacketConn
+	var err error
+	if p.runInNamespace(func() { c, err = net.ListenPacket("udp4", p.Address.String()+":0") }) != nil || err != nil {
+		return found, false
+	}
+	defer c.Close()
+	question, err := new(dns.Msg).SetQuestion(name, dns.TypeA).Pack()
+	if err != nil {
+		return found, false
+	}
+	buf := make([]byte, dns.MaxMsgSize)
+	for _, wait := range []time.Duration{time.Second, 2 * time.Second, 4 * time.Second} {
+		if _, err := c.WriteTo(question, &mdnsGroupAddr); err != nil {
+			return found, false
+		}
+		c.SetReadDeadline(time.Now().Add(wait))
+		for {
+			n, _, err := c.ReadFrom(buf)
+			if err != nil {
+				break // the time is up
+			}
+			if found, ok = parseARecord(buf[:n], name); ok {
+				return found, true
+			}
+		}
+	}
+	return found, false
+}
+
+// parseARecord reads what an answer says of a name.
+func parseARecord(response []byte, name string) (netip.Addr, bool) {
+	var m dns.Msg
+	if m.Unpack(response) != nil || !m.Response {
+		return netip.Addr{}, false
+	}
+	for _, r := range m.Answer {
+		if a, ok := r.(*dns.A); ok && strings.EqualFold(a.Hdr.Name, name) {
+			return netip.AddrFromSlice(a.A.To4())
+		}
+	}
+	return netip.Addr{}, false
+}

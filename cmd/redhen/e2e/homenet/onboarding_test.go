@@ -1,0 +1,204 @@
+//go:build e2e
+
+package homenet
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"redhen/appliance/frontend/api"
+	"redhen/cmd/redhen/e2e/webdriver"
+)
+
+// The passwords that people choose.
+const (
+	annaPassword  = "brown hens at noon"
+	benPassword   = "an oak and a robin"
+	claraPassword = "seven warm eggs"
+)
+
+// TestOnboarding_LogsInEveryNewUser: whoever begins a circle at redhen.local, joins it with a box of
+// their own or gets one as a gift, is greeted, reads by which name they log in, and is
+// led into their box at its own name by one press, without typing anything again.
+func TestOnboarding_LogsInEveryNewUser(t *testing.T) {
+	runOnboardingScenario(t, webdriver.Chromium, webdriver.Config{})
+}
+
+// TestOnboarding_WorksInOtherBrowsers is the same in the other browsers, and without scripts.
+func TestOnboarding_WorksInOtherBrowsers(t *testing.T) {
+	t.Run("Firefox", func(t *testing.T) { runOnboardingScenario(t, webdriver.Firefox, webdriver.Config{}) })
+	t.Run("WebKit", func(t *testing.T) { runOnboardingScenario(t, webdriver.WebKit, webdriver.Config{}) })
+	t.Run("without scripts", func(t *testing.T) {
+		runOnboardingScenario(t, webdriver.Firefox, webdriver.Config{DisableJavaScript: true})
+	})
+}
+
+func runOnboardingScenario(t *testing.T, k webdriver.BrowserKind, cfg webdriver.Config) {
+	s := New(t)
+	mill, oak, hill := s.AddHome(), s.AddHome(), s.AddHome()
+	first := mill.startBox("mill")
+	anna := mill.addUser(k, "anna", cfg)
+	anna.createCircle()
+	oak.startBox("oak")
+	ben := oak.addUser(k, "ben", cfg)
+	ben.joinCircle(first.createInviteLink())
+	ben.waitForStatusSummary("Backed up in 2 houses.")
+	code := hill.startGiftBox(first)
+	hill.addUser(k, "clara", cfg).claimGiftBox(code)
+	anna.uploadSameNamePhotos("mill-lane.local")
+	// At another house they are who they are.
+	guest := oak.addUser(k, "guest", cfg)
+	guest.logIn("anna.brown", annaPassword, "oak-street.local")
+	invitation, err := first.InviteAccount(t.Context(), api.InviteUserRequest{FullName: "Dora Egg"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	oak.addUser(k, "dora", cfg).acceptInvitation(invitation.Code, "oak-street.local")
+}
+
+// createInviteLink is the link that brings a friend's box into the circle of this one.
+func (b *testBox) createInviteLink() string {
+	t := b.home.network.t
+	t.Helper()
+	ticket, err := b.InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ticket.Link
+}
+
+// startGiftBox starts a box at this home that another one made for it; it returns the code of the
+// card that came with it.
+func (h *Home) startGiftBox(from *testBox) string {
+	t := h.network.t
+	t.Helper()
+	g, err := from.CreateGift(t.Context(), api.GiftRequest{House: "Hill Farm", Box: "Hill Farm", Keeper: "clara", AutoApprove: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	bootDir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(bootDir, "redhen.toml"), []byte(g.Seed), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h.startBox("hill", "--boot", bootDir)
+	return g.ClaimCode
+}
+
+// createCircle begins a circle at the fresh box of this home.
+func (p *browserUser) createCircle() {
+	p.t.Helper()
+	p.navigate("http://redhen.local/")
+	p.waitForText("belongs to nobody yet")
+	p.capturePage("fresh")
+	p.tap("Begin a circle of my own")
+	p.waitForText("Where are we?")
+	p.capturePage("claim")
+	p.fillFields("circle", "Riverside", "house", "Mill Lane", "person", "Anna Brown", "password", annaPassword)
+	p.tap("Begin")
+	p.checkWelcomeAndEnter("Anna Brown", "anna.brown", "mill-lane.local")
+}
+
+// joinCircle has the fresh box of this home join a friend's circle.
+func (p *browserUser) joinCircle(link string) {
+	p.t.Helper()
+	p.navigate(link)
+	p.waitForText("Who are you?")
+	if p.noJS { // only a script sees what stands behind the #
+		p.fillFields("ticket", link)
+	} else {
+		p.waitForText("Your friend’s box answers. It belongs to Riverside, with these houses: Mill Lane.")
+	}
+	p.capturePage("join")
+	p.fillFields("house", "Oak Street", "person", "Ben Carter", "login", "ben", "password", benPassword)
+	p.tap("Ask to join")
+	p.checkWelcomeAndEnter("Ben Carter", "ben", "oak-street.local")
+}
+
+// claimGiftBox takes over the box that was a gift.
+func (p *browserUser) claimGiftBox(code string) {
+	p.t.Helper()
+	p.waitUntil("be asked who they are", func() bool { // the box is on its way into the circle
+		p.navigate("http://redhen.local/")
+		_, err := p.FindElement("//main//*[@name='code']")
+		return err == nil
+	})
+	p.capturePage("gift")
+	p.fillFields("code", code, "person", "Clara Dean", "login", "clara", "password", claraPassword)
+	p.tap("Take it over")
+	p.checkWelcomeAndEnter("Clara Dean", "clara", "hill-farm.local")
+}
+
+// checkWelcomeAndEnter: a person who just got an account is greeted, and goes in.
+func (p *browserUser) checkWelcomeAndEnter(name, login, host string) {
+	p.t.Helper()
+	p.waitForText("Welcome, "+name, login, host)
+	p.capturePage("greets-" + login)
+	p.enterHomePage(host)
+	p.capturePage("home-" + login)
+}
+
+// waitForStatusSummary: Home says this, and nothing of copies that are too young to count.
+func (p *browserUser) waitForStatusSummary(summary string) {
+	p.t.Helper()
+	p.waitForText(summary)
+	if strings.Contains(p.pageText(), "do not count fully") {
+		p.failWithPage("is worried about fresh copies")
+	}
+}
+
+func (p *browserUser) enterHomePage(host string) {
+	p.t.Helper()
+	p.tap("Go in")
+	p.waitForHost(host)
+	p.waitForText("Three eggs to hatch", "Add photos")
+}
+
+// logIn finds the box of the house where this person is, and logs in there.
+func (p *browserUser) logIn(login, password, host string) {
+	p.t.Helper()
+	p.navigate("http://redhen.local/")
+	p.waitForText("The box of this house")
+	p.capturePage("house-" + login)
+	p.tap("Open it")
+	p.waitForHost(host)
+	p.fillFields("login", login, "password", password)
+	p.capturePage("login-" + login)
+	p.tap("Log in")
+	p.waitForText("Backed up in", "Add photos")
+}
+
+// acceptInvitation opens an invitation at the box of the house where this person is, whoever made it.
+func (p *browserUser) acceptInvitation(code, host string) {
+	p.t.Helper()
+	p.navigate("http://redhen.local/welcome/" + code)
+	p.waitForText("Welcome to Riverside")
+	p.capturePage("invited")
+	p.fillFields("password", "twelve speckled eggs")
+	p.tap("Begin")
+	p.waitForHost(host)
+	p.waitForText("Welcome, Dora Egg", "dora.egg")
+	p.capturePage("home-invited")
+}
+
+// uploadSameNamePhotos chooses two that have one name, as phones give them: both arrive.
+func (p *browserUser) uploadSameNamePhotos(host string) {
+	p.t.Helper()
+	var paths []string
+	for _, content := range []string{"a hen", "an egg"} {
+		path := filepath.Join(p.t.TempDir(), "image.jpg")
+		p.mustSucceed("take a photo", os.WriteFile(path, []byte(content), 0o600))
+		paths = append(paths, path)
+	}
+	p.navigate("http://" + host + "/files")
+	p.waitForText("Nothing is here yet")
+	field, err := p.FindElement("//main//*[@name='files']")
+	p.mustSucceed("find where files are chosen", err)
+	p.mustSucceed("choose photos", field.ChooseFiles(paths...))
+	if p.noJS {
+		p.tap("Upload")
+	}
+	p.waitForText("2 files are here.", "image.jpg", "image (2).jpg")
+	p.capturePage("photos")
+}

@@ -1,0 +1,107 @@
+//go:build e2e
+
+package homenet
+
+import (
+	"bytes"
+	"net/http"
+	"strings"
+	"testing"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/media/phototest"
+	"redhen/cmd/redhen/e2e/sandboxprobe"
+	"redhen/cmd/redhen/e2e/webdriver"
+)
+
+// TestSite_CannotEscapeSandbox: at the box's name, at its address, and at localhost, where browsers do what they do on https,
+// a site has all its files, and gets at nothing else.
+func TestSite_CannotEscapeSandbox(t *testing.T) {
+	for _, k := range []webdriver.BrowserKind{webdriver.Chromium, webdriver.WebKit} {
+		t.Run(k.Name, func(t *testing.T) { runSandboxScenario(t, k) })
+	}
+}
+
+func runSandboxScenario(t *testing.T, k webdriver.BrowserKind) {
+	mill := New(t).AddHome()
+	b := mill.startBox("mill")
+	b.Host.StartMDNSResolver(t)
+	anna := mill.addUserOnHost(b.Host, k, webdriver.Config{})
+	b.publishProbeSites()
+
+	anna.navigate("http://redhen.local/~nosy/#eggs")
+	anna.waitForHost("mill-lane.local")
+	anna.fillFields("login", "anna", "password", annaPassword)
+	anna.tap("Log in")
+	anna.waitForText("A nosy site")
+	anna.runSandboxProbes("http://mill-lane.local")
+	for _, origin := range []string{"http://" + b.Address.String(), "http://localhost"} {
+		anna.navigate(origin + "/~nosy/")
+		anna.waitForText("This site is for the people of a circle")
+		anna.capturePage("site-not-for-you")
+		anna.tap("Log in")
+		anna.waitForText("The same name and password")
+		anna.fillFields("login", "anna", "password", annaPassword)
+		anna.tap("Log in")
+		anna.waitForText("A nosy site")
+		anna.runSandboxProbes(origin)
+	}
+
+	// Her address, passed on to a browser in which nobody is logged in, does not make its person Anna.
+	anna.navigate("http://localhost/~nosy/")
+	anna.waitForText("A nosy site")
+	annaURL, err := anna.URL()
+	anna.mustSucceed("copy the address", err)
+	anna.navigate(strings.Replace(annaURL, "localhost", "127.0.0.1", 1))
+	anna.waitForText("This site is for the people of a circle")
+}
+
+// publishProbeSites begins a circle in which Anna has a private picture, and Eve two sites.
+func (b *testBox) publishProbeSites() {
+	t := b.home.network.t
+	t.Helper()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(nil, b.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "Mill Lane", Keeper: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
+	must(b.AddAccount(t.Context(), api.AddAccountRequest{Login: "eve", FullName: "Eve Fox", Password: benPassword}))
+	for _, name := range []string{"nosy", "choir"} {
+		must(b.PublishFolder(t.Context(), name, "eve", sandboxprobe.Files()))
+	}
+	put, err := http.NewRequestWithContext(t.Context(), "PUT", "http://127.0.0.1/dav/anna/hen.jpg", bytes.NewReader(phototest.Photo{Width: 16, Height: 12}.JPEG()))
+	must(nil, err)
+	put.SetBasicAuth("anna", annaPassword)
+	res, err := (&http.Transport{DialContext: b.Dial, DisableKeepAlives: true}).RoundTrip(put)
+	must(nil, err)
+	if res.Body.Close(); res.StatusCode != http.StatusCreated {
+		t.Fatalf("put a picture: %s", res.Status)
+	}
+}
+
+// runSandboxProbes has somebody who is logged in as Anna use the nosy site, and be none the worse.
+func (p *browserUser) runSandboxProbes(origin string) {
+	p.t.Helper()
+	const picture = "/get/anna/hen.jpg"
+	p.tap("What works")
+	p.checkProbesPassed()
+	p.tap("To the top")
+	p.waitForText("A nosy site")
+	p.navigate(origin + "/~nosy/" + sandboxprobe.EscapeAttempt{CircleOrigin: origin, PrivateImagePath: picture, NeighbourSiteURL: origin + "/~choir/", Login: "eve", Password: benPassword}.RelativeURL())
+	p.checkProbesPassed()
+	p.navigate(origin + "/me")
+	p.waitForText("Anna Brown")
+	width, err := webdriver.RunScript[int](p.Browser, `const i = new Image(); i.src = arguments[0]; return i.decode().then(() => i.naturalWidth)`, picture)
+	if err != nil || width == 0 {
+		p.failWithPage("does not get her own picture")
+	}
+}
+
+func (p *browserUser) checkProbesPassed() {
+	p.t.Helper()
+	if p.waitForText(sandboxprobe.FinishedText); !strings.Contains(p.pageText(), sandboxprobe.PassedText) {
+		p.failWithPage("reads that something went wrong")
+	}
+}

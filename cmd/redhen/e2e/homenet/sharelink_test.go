@@ -1,0 +1,64 @@
+//go:build night
+
+package homenet
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"redhen/appliance/media/phototest"
+	"redhen/cmd/redhen/e2e/webdriver"
+)
+
+// TestShareLink_OpensByLocalHostName: the address that the page gives is opened as it stands, by a guest whose phone never saw the
+// circle. The house burns, and the same key shows her photo at the other one, by that house's name.
+func TestShareLink_OpensByLocalHostName(t *testing.T) {
+	s := New(t)
+	mill, oak := s.AddHome(), s.AddHome()
+	first := mill.startBox("mill", "--promote-after=1s")
+	anna := mill.addUser(webdriver.Chromium, "anna", webdriver.Config{})
+	anna.createCircle()
+	oak.startBox("oak", "--promote-after=1s")
+	ben := oak.addUser(webdriver.Chromium, "ben", webdriver.Config{})
+	ben.joinCircle(first.createInviteLink())
+
+	anna.navigate("http://mill-lane.local/albums")
+	anna.tap("Send me your photos")
+	anna.waitForText("What is the occasion?")
+	anna.fillFields("title", "The wedding")
+	anna.tap("Guests see all photos")
+	_, err := webdriver.RunScript[any](anna.Browser, `scrollBy({top: 1000, behavior: "instant"})`)
+	anna.mustSucceed("move the button out from under the bar", err)
+	anna.tap("Make the link")
+	anna.waitForText("Your link is ready.")
+	link, err := webdriver.RunScript[string](anna.Browser, `return document.querySelector("textarea").value`)
+	anna.mustSucceed("copy the link", err)
+	_, key, _ := strings.Cut(link, "/s/")
+	if !strings.Contains(link, ".local/s/") {
+		t.Fatalf("the address has no name: %s", link)
+	}
+
+	photo := filepath.Join(t.TempDir(), "dance.jpg")
+	may := mill.addUser(webdriver.Chromium, "may", webdriver.Config{})
+	may.mustSucceed("take a photo", os.WriteFile(photo, phototest.Photo{Width: 160, Height: 120}.JPEG(), 0o600))
+	may.navigate(link)
+	may.waitForText("Anna Brown would love to have your photos.")
+	may.fillFields("guest", "Aunt May")
+	field, err := may.FindElement("//main//input[@type='file']")
+	may.mustSucceed("find where photos are chosen", err)
+	may.mustSucceed("choose the photo", field.ChooseFiles(photo))
+	may.waitForText("Anna Brown has")
+
+	bob := oak.addUser(webdriver.Chromium, "bob", webdriver.Config{})
+	isPhotoShown := func() bool {
+		bob.navigate("http://oak-street.local/s/" + key)
+		width, _ := webdriver.RunScript[int](bob.Browser, `const i = document.querySelector("img[alt='dance.jpg']"); return i ? i.decode().then(() => i.naturalWidth) : 0`)
+		return width > 0
+	}
+	bob.waitUntil("the photo is at the other house", isPhotoShown)
+	bob.waitUntil("both houses have everything", func() bool { r, err := first.Status(t.Context()); return err == nil && r.IsFullyReplicated() })
+	first.Kill()
+	bob.waitUntil("the photo is there after the fire", isPhotoShown)
+}

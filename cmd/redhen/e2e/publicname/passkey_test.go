@@ -1,0 +1,99 @@
+//go:build night
+
+package publicname
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/webauthn"
+	"github.com/chromedp/chromedp"
+
+	"redhen/cmd/redhen/e2e/chromium"
+	"redhen/cmd/redhen/e2e/webdriver"
+)
+
+// passkeyBrowser is Chromium with a virtual authenticator, that trusts the authority.
+type passkeyBrowser struct {
+	t   testing.TB
+	ctx context.Context
+}
+
+func (v *testEnv) newPasskeyBrowser() *passkeyBrowser {
+	v.t.Helper()
+	ctx := chromium.Start(v.t, chromedp.Flag("ignore-certificate-errors-spki-list", webdriver.Config{TrustedCAs: v.pebble.Chain}.TrustedSPKIHashes()))
+	b := &passkeyBrowser{v.t, ctx}
+	setupCtx, cancel := context.WithTimeout(ctx, defaultTimeout)
+	defer cancel()
+	if _, err := chromedp.Call(setupCtx, webauthn.Enable, webauthn.EnableParams{}); err != nil {
+		v.t.Fatal(err)
+	}
+	_, err := chromedp.Call(setupCtx, webauthn.AddVirtualAuthenticator, webauthn.AddVirtualAuthenticatorParams{Options: &webauthn.VirtualAuthenticatorOptions{
+		Protocol: webauthn.AuthenticatorProtocolCtap2, Transport: webauthn.AuthenticatorTransportInternal,
+		HasResidentKey: true, HasUserVerification: true, IsUserVerified: true, AutomaticPresenceSimulation: true,
+	}})
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	return b
+}
+
+func (b *passkeyBrowser) runSteps(what string, steps ...chromedp.Action[chromedp.Void]) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.ctx, defaultTimeout)
+	defer cancel()
+	if err := chromedp.Do(ctx, steps...); err != nil {
+		b.t.Fatalf("%s: %v\nthe page says:\n%s", what, err, b.pageText())
+	}
+}
+
+// pageText is what the page says, with its address.
+func (b *passkeyBrowser) pageText() string {
+	ctx, cancel := context.WithTimeout(b.ctx, defaultTimeout)
+	defer cancel()
+	text, err := chromedp.Run(ctx, chromedp.Evaluate[string]("location.href+'\\n'+document.body.innerText"))
+	if err != nil {
+		return err.Error()
+	}
+	return text
+}
+
+// checkPasskeyLoginFailover: a person far from every house opens the circle's name, makes a passkey, logs in with
+// it through a box that only passes on; the house that served burns, and the next click works. It
+// returns that house.
+func (v *testEnv) checkPasskeyLoginFailover() (served houseConfig) {
+	v.t.Helper()
+	if err := v.boxes["gate"].SetServeVisitors(v.t.Context(), false); err != nil {
+		v.t.Fatal(err)
+	}
+	b := v.newPasskeyBrowser()
+	site := "https://" + CircleDomain
+	b.runSteps("open", chromedp.Navigate(site+"/login"), chromedp.WaitVisible("#f-login"))
+	for _, h := range testHouses[1:] {
+		if strings.Contains(b.pageText(), strings.ToUpper(h.name[:1])+h.name[1:]) {
+			served = h
+		}
+	}
+	if served.name == "" {
+		v.t.Fatalf("nobody behind the gate served: %s", b.pageText())
+	}
+	b.runSteps("log in by password", chromedp.SendKeys("#f-login", "mia"), chromedp.SendKeys("#f-password", password),
+		chromedp.Click("main .act button"), chromedp.WaitVisible(`a[href="/me"]`))
+	b.runSteps("make a passkey", chromedp.Navigate(site+"/passkey"), chromedp.SendKeys("#name", "Mia's phone"), chromedp.Click("#register button"), chromedp.WaitVisible("li form"))
+	if !strings.Contains(b.pageText(), "Mia's phone") {
+		v.t.Fatalf("no passkey: %s", b.pageText())
+	}
+	b.runSteps("log out", chromedp.Navigate(site+"/me"), chromedp.Click(`form[action="/logout"] button`), chromedp.WaitVisible("#f-login"))
+	b.runSteps("log in by passkey", chromedp.Navigate(site+"/passkey?to=/me"), chromedp.Click("#login button"), chromedp.WaitVisible(`form[action="/me/password"]`))
+
+	v.boxes[served.name].Kill()
+	started := time.Now()
+	b.runSteps("the next click", chromedp.Navigate(site+"/files"), chromedp.WaitVisible(`a[href="/me"]`))
+	if text := b.pageText(); strings.Contains(text, "/login") {
+		v.t.Errorf("logged out by the fire: %s", text)
+	}
+	v.t.Logf("%s burnt; the next click worked after %.1f s", served.name, time.Since(started).Seconds())
+	return served
+}

@@ -1,0 +1,225 @@
+// Package publicname is a small internet inside one network namespace, for tests of a
+// circle's public name: a name server that takes signed updates (Knot, of Debian's
+// packages), an authority that gives certificates (Pebble, of Let's Encrypt), and the
+// loopback addresses on which boxes have their doors. It needs root.
+package publicname
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/letsencrypt/pebble/v2/ca"
+	"github.com/letsencrypt/pebble/v2/db"
+	"github.com/letsencrypt/pebble/v2/va"
+	"github.com/letsencrypt/pebble/v2/wfe"
+	"github.com/miekg/dns"
+)
+
+// DNSZone is what the server serves, and Circle the name of a circle in it; Server and Authority are where they listen.
+const (
+	DNSZone          = "test"
+	CircleDomain     = "hens.test"
+	DNSServerAddr    = "127.0.0.53:53"
+	TSIGKeyName      = "redhen"
+	TSIGKey          = "cmVkaGVuIHJlZGhlbiByZWRoZW4gcmVkaGVuISEhISE=" // of the tests alone
+	ACMEDirectoryURL = "https://127.0.0.1:14000/dir"
+)
+
+// RerunInNamespace runs this program again in a network namespace of its own, whose only name
+// server is Server, and returns how it ended.
+func RerunInNamespace(markerEnv string) error {
+	cmd := exec.Command(os.Args[0], os.Args[1:]...)
+	cmd.Env = append(os.Environ(), markerEnv+"=yes")
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL,
+	}
+	return cmd.Run()
+}
+
+// SetUpNamespace prepares the namespace; called inside it.
+func SetUpNamespace(dir string) error {
+	resolv := filepath.Join(dir, "resolv.conf")
+	host, _, err := net.SplitHostPort(DNSServerAddr)
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(resolv, []byte("nameserver "+host+"\n"), 0o644); err != nil {
+		return err
+	}
+	for _, args := range [][]string{
+		{"mount", "--make-rprivate", "/"},
+		{"mount", "--bind", resolv, "/etc/resolv.conf"},
+		{"ip", "link", "set", "lo", "up"},
+	} {
+		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%v: %w: %s", args, err, out)
+		}
+	}
+	return nil
+}
+
+const knotConfigTemplate = `
+server:
+    listen: 127.0.0.53@53
+    rundir: "%[1]s"
+    pidfile: "%[1]s/knot.pid"
+    udp-workers: 1
+    tcp-workers: 1
+    background-workers: 1
+log:
+  - target: stderr
+    any: info
+database:
+    storage: "%[1]s"
+key:
+  - id: redhen
+    algorithm: hmac-sha256
+    secret: %[2]s
+acl:
+  - id: updates
+    key: redhen
+    action: update
+zone:
+  - domain: test
+    storage: "%[1]s"
+    file: hens.zone
+    acl: updates
+    zonefile-sync: -1
+    journal-content: all
+    semantic-checks: off
+`
+
+const zoneFile = `$ORIGIN test.
+$TTL 60
+@ SOA ns.test. admin.test. 1 3600 600 86400 5
+@ NS ns.test.
+ns A 127.0.0.53
+`
+
+// StartDNSServer runs the name server until ctx ends.
+func StartDNSServer(ctx context.Context, dir string) error {
+	if err := os.WriteFile(filepath.Join(dir, "knot.conf"), fmt.Appendf(nil, knotConfigTemplate, dir, TSIGKey), 0o600); err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(dir, "hens.zone"), []byte(zoneFile), 0o600); err != nil {
+		return err
+	}
+	logFile, err := os.Create(filepath.Join(dir, "knot.log"))
+	if err != nil {
+		return err
+	}
+	defer logFile.Close()
+	cmd := exec.CommandContext(ctx, "knotd", "-c", filepath.Join(dir, "knot.conf"))
+	cmd.Stdout, cmd.Stderr = logFile, logFile
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	go cmd.Wait() // ends with ctx
+	for range 200 {
+		if _, err := LookupIPv4("ns." + DNSZone); err == nil {
+			return nil
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+	out, err := os.ReadFile(logFile.Name())
+	return fmt.Errorf("the name server does not answer: %s %v", out, err)
+}
+
+// LookupIPv4 asks the name server for the IPv4 addresses of a name.
+func LookupIPv4(name string) (list []string, err error) {
+	q := new(dns.Msg)
+	q.SetQuestion(dns.Fqdn(name), dns.TypeA)
+	in, err := dns.Exchange(q, DNSServerAddr)
+	if err != nil {
+		return nil, err
+	}
+	for _, rr := range in.Answer {
+		if a, ok := rr.(*dns.A); ok {
+			list = append(list, a.A.String())
+		}
+	}
+	return list, nil
+}
+
+// AddDNSRecord adds a record to the zone, as whoever has bought a domain does.
+func AddDNSRecord(record string) error {
+	rr, err := dns.NewRR(record)
+	if err != nil {
+		return err
+	}
+	msg := new(dns.Msg).SetUpdate(dns.Fqdn(DNSZone))
+	msg.Insert([]dns.RR{rr})
+	msg.SetTsig(dns.Fqdn(TSIGKeyName), dns.HmacSHA256, 300, time.Now().Unix())
+	in, _, err := (&dns.Client{TsigSecret: map[string]string{dns.Fqdn(TSIGKeyName): TSIGKey}}).Exchange(msg, DNSServerAddr)
+	if err == nil && in.Rcode != dns.RcodeSuccess {
+		err = fmt.Errorf("enter %s: %s", record, dns.RcodeToString[in.Rcode])
+	}
+	return err
+}
+
+// PebbleCA is a running authority.
+type PebbleCA struct {
+	EndpointCertFile string              // file, by which its own pages are trusted
+	Root             *x509.Certificate   // of the certificates that it gives
+	Chain            []*x509.Certificate // of those: what signs them, and Root
+	LogFile          string              // file, with all that it was asked
+	server           *http.Server
+	store            *db.MemoryStore
+}
+
+// StartPebbleCA runs the authority, whose certificates are valid for so long.
+func StartPebbleCA(dir string, validity time.Duration) (*PebbleCA, error) {
+	for k, v := range map[string]string{"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0"} {
+		if err := os.Setenv(k, v); err != nil {
+			return nil, err
+		}
+	}
+	logger := log.New(io.Discard, "", 0)
+	if f, err := os.Create(filepath.Join(dir, "pebble.log")); err == nil {
+		logger = log.New(f, "", log.LstdFlags)
+	}
+	store := db.NewMemoryStore()
+	authority := ca.New(logger, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {Description: "short", ValidityPeriod: uint64(validity / time.Second)}})
+	validator := va.New(logger, 80, 443, false, DNSServerAddr, store)
+	frontend := wfe.New(logger, store, validator, authority, []string{"pebble"}, false, false, 1, 1)
+	cert, err := newSelfSignedCert()
+	if err != nil {
+		return nil, err
+	}
+	p := &PebbleCA{EndpointCertFile: filepath.Join(dir, "authority.pem"), Root: authority.GetRootCert(0).Cert}
+	p.LogFile, p.store = filepath.Join(dir, "pebble.log"), store
+	p.Chain = []*x509.Certificate{authority.GetIntermediateCert(0).Cert, p.Root}
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]})
+	if err := os.WriteFile(p.EndpointCertFile, text, 0o600); err != nil {
+		return nil, err
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:14000")
+	if err != nil {
+		return nil, err
+	}
+	p.server = &http.Server{Handler: withPaddedSerials(store, frontend.Handler()), ErrorLog: logger}
+	go p.server.Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}})) // ends with Close
+	return p, nil
+}
+
+// IsRevoked reports whether the authority has withdrawn a certificate.
+func (p *PebbleCA) IsRevoked(c *x509.Certificate) bool {
+	return p.store.GetRevokedCertificateByDER(c.Raw) != nil
+}
+
+// Close ends the authority.
+func (p *PebbleCA) Close() { p.server.Close() }

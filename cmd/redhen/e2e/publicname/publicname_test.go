@@ -1,0 +1,348 @@
+//go:build night
+
+package publicname
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/public/domain"
+	"redhen/cmd/redhen/boxproc"
+)
+
+const (
+	inNamespaceEnv = "REDHEN_TEST_INSIDE"
+	password       = "mia likes good eggs"
+	defaultTimeout = 3 * time.Minute
+	pollInterval   = 100 * time.Millisecond
+)
+
+func TestMain(m *testing.M) {
+	os.Exit(boxproc.RunTestsWithProgram(func() int {
+		code, err := runInNamespace(m)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "these tests need root, network namespaces and make setup:", err)
+			return 1
+		}
+		return code
+	}))
+}
+
+// runInNamespace starts this program again in a network namespace, and runs the tests there.
+func runInNamespace(m *testing.M) (exitCode int, err error) {
+	if os.Getenv(inNamespaceEnv) == "" {
+		err := RerunInNamespace(inNamespaceEnv)
+		if exit, ok := err.(*exec.ExitError); ok {
+			return exit.ExitCode(), nil
+		}
+		return 0, err
+	}
+	dir, err := os.MkdirTemp("", "redhen-name-")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	if err := SetUpNamespace(dir); err != nil {
+		return 0, err
+	}
+	return m.Run(), nil
+}
+
+// testEnv is a circle with a name in the small internet.
+type testEnv struct {
+	t           testing.TB
+	dir         string
+	waitTimeout time.Duration // of await
+	pebble      *PebbleCA
+	boxes       map[string]*boxproc.Box
+	rootCAs     *x509.CertPool
+}
+
+// testHouses are the boxes with their own addresses; those with a door can be called.
+var testHouses = []houseConfig{{name: "gate", ip: "127.0.1.1", listensHTTPS: true}, {name: "mill", ip: "127.0.1.2"}, {name: "oak", ip: "127.0.1.3"}}
+
+type houseConfig struct {
+	name, ip     string
+	listensHTTPS bool
+	namespace    string // a namespace of its own, if any
+}
+
+func newTestEnv(t testing.TB, certValidity time.Duration) *testEnv {
+	v := newEmptyTestEnv(t, certValidity)
+	for _, h := range testHouses {
+		v.startBox(h, filepath.Join(v.dir, h.name))
+	}
+	v.createCircle()
+	return v
+}
+
+// newEmptyTestEnv has a name server, and an authority whose certificates are valid for so long.
+func newEmptyTestEnv(t testing.TB, certValidity time.Duration) *testEnv {
+	dir := t.TempDir()
+	ctx, end := context.WithCancel(context.Background())
+	t.Cleanup(func() { // the next one wants the port
+		end()
+		for _, err := LookupIPv4("ns." + DNSZone); err == nil; _, err = LookupIPv4("ns." + DNSZone) {
+			time.Sleep(pollInterval)
+		}
+	})
+	if err := StartDNSServer(ctx, dir); err != nil {
+		t.Fatal(err)
+	}
+	p, err := StartPebbleCA(dir, certValidity)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(p.Close)
+	v := &testEnv{t: t, dir: dir, waitTimeout: defaultTimeout, pebble: p, boxes: map[string]*boxproc.Box{}, rootCAs: x509.NewCertPool()}
+	v.rootCAs.AddCert(p.Root)
+	return v
+}
+
+func (v *testEnv) startBox(h houseConfig, dir string) {
+	v.t.Helper()
+	cfg := boxproc.Config{
+		Program: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"), HTTPAddr: h.ip + ":80", P2PPort: 4717, NetNamespace: h.namespace,
+		ExtraFlags: []string{"--listen", h.ip, "--https", "", "--renew-look", "3s", "--log", "debug"},
+	}
+	if h.listensHTTPS {
+		cfg.ExtraFlags = append(cfg.ExtraFlags, "--https", h.ip+":443")
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		v.t.Fatal(err)
+	}
+	b, err := boxproc.Start(v.t.Context(), cfg)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	v.boxes[h.name] = b
+	v.t.Cleanup(func() {
+		b.Stop()
+		if logData, err := os.ReadFile(b.LogFile); err == nil && v.t.Failed() {
+			lines := slices.DeleteFunc(strings.Split(string(logData), "\n"), func(l string) bool {
+				return !strings.Contains(l, "level=INFO") && !strings.Contains(l, "level=WARN") && !strings.Contains(l, "certificates") && !strings.Contains(l, "visitor")
+			})
+			v.t.Logf("%s ends:\n%s", h.name, boxproc.LastLines(strings.Join(lines, "\n"), 15))
+		}
+	})
+}
+
+func (v *testEnv) createCircle() {
+	v.t.Helper()
+	ctx := v.t.Context()
+	gate := v.boxes["gate"]
+	err := gate.CreateCircle(ctx, api.CreateCircleRequest{Circle: "Hens", House: "Gate", Box: "gatebox", Keeper: api.KeeperCredentials{Login: "gina", Password: password}})
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	v.joinCircle("mill", "mill", "gate")
+	v.joinCircle("oak", "oak", "gate")
+	if _, err = gate.AddAccount(ctx, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: password}); err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// joinCircle has the box of a house come to the circle.
+func (v *testEnv) joinCircle(name, keeper, inviter string) {
+	v.t.Helper()
+	ticket, err := v.boxes[inviter].InviteBox(v.t.Context(), api.InviteBoxRequest{AutoApprove: true})
+	if err == nil {
+		join := api.JoinRequest{Ticket: ticket.Text, House: strings.ToUpper(name[:1]) + name[1:], Box: name + "box", Keeper: api.KeeperCredentials{Login: keeper, Password: password}}
+		err = v.boxes[name].JoinCircle(v.t.Context(), join, func(api.JoinProgress) {})
+	}
+	if err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// setPublicName gives the circle its name.
+func (v *testEnv) setPublicName() { v.setPublicNameAt("gate") }
+
+func (v *testEnv) setPublicNameAt(box string) {
+	v.t.Helper()
+	roots, err := os.ReadFile(v.pebble.EndpointCertFile)
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	err = v.boxes[box].SetDomain(v.t.Context(), domain.Settings{
+		Domain: CircleDomain, Zone: DNSZone, Provider: domain.ProviderRFC2136, NameServer: DNSServerAddr, TSIGKeyName: TSIGKeyName, TSIGSecret: TSIGKey,
+		ACMEDirectoryURL: ACMEDirectoryURL, RootCAs: string(roots), Resolvers: []string{DNSServerAddr},
+	})
+	if err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// waitFor waits until something holds, and returns how long that took.
+func (v *testEnv) waitFor(what string, cond func() (bool, any)) time.Duration {
+	v.t.Helper()
+	started := time.Now()
+	for {
+		ok, seen := cond()
+		if ok {
+			took := time.Since(started)
+			v.t.Logf("%s: after %.1f s", what, took.Seconds())
+			return took
+		}
+		if time.Since(started) > v.waitTimeout {
+			v.t.Fatalf("not within %v: %s: %v", v.waitTimeout, what, seen)
+		}
+		time.Sleep(pollInterval)
+	}
+}
+
+// waitForDNS waits until a name leads to these addresses.
+func (v *testEnv) waitForDNS(name string, want ...string) time.Duration {
+	v.t.Helper()
+	return v.waitFor(name+" leads to "+strings.Join(want, " and "), func() (bool, any) {
+		got, err := LookupIPv4(name)
+		slices.Sort(got)
+		return err == nil && slices.Equal(got, want), got
+	})
+}
+
+// certExpiry is when the certificate at a box ends.
+func (v *testEnv) certExpiry(box string) time.Time {
+	n, err := v.boxes[box].DomainStatus(v.t.Context())
+	if err != nil {
+		return time.Time{}
+	}
+	return n.CertExpiry
+}
+
+// getViaIP asks for a page through the door at an address.
+func (v *testEnv) getViaIP(address, ip string) (*http.Response, string, error) {
+	tr := &http.Transport{
+		TLSClientConfig:   &tls.Config{RootCAs: v.rootCAs},
+		DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			_, port, _ := net.SplitHostPort(addr)
+			return new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(ip, port))
+		},
+	}
+	c := &http.Client{Transport: tr, Timeout: defaultTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := c.Get(address)
+	if err != nil {
+		return nil, "", err
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	return resp, string(b), err
+}
+
+// TestPublicName_ServesHTTPSAndFailsOver: a circle comes to a name, a certificate and visitors.
+func TestPublicName_ServesHTTPSAndFailsOver(t *testing.T) {
+	v := newTestEnv(t, 90*time.Second) // renewed a minute after it was issued
+	stopCapture := v.capturePackets()
+	v.setPublicName()
+	v.waitForDNS(CircleDomain, "127.0.1.1")
+	v.waitForDNS("mill."+CircleDomain, "127.0.1.1")
+	for _, h := range testHouses {
+		v.waitFor("a certificate at "+h.name, func() (bool, any) { e := v.certExpiry(h.name); return !e.IsZero(), e })
+	}
+	resp, body, err := v.getViaIP("https://"+CircleDomain+"/login", "127.0.1.1")
+	if err != nil || resp.StatusCode != 200 || !strings.Contains(body, "Hens") {
+		t.Fatalf("the log-in page: %v %v", resp, err)
+	}
+	resp, _, err = v.getViaIP("http://"+CircleDomain+"/login?x=1", "127.0.1.1")
+	if err != nil || resp.StatusCode != http.StatusTemporaryRedirect || resp.Header.Get("Location") != "https://"+CircleDomain+"/login?x=1" {
+		t.Errorf("in clear: %v %v", resp, err)
+	}
+	v.checkDNSFailover(v.checkPasskeyLoginFailover())
+	seen := stopCapture()
+	if !bytes.Contains(seen, []byte("/login?x=1")) {
+		t.Error("what was said in clear was not recorded")
+	}
+	for _, secret := range []string{password, strings.ReplaceAll(password, " ", "+"), "mia likes"} {
+		if bytes.Contains(seen, []byte(secret)) {
+			t.Errorf("%q passed the houses' network in clear", secret)
+		}
+	}
+}
+
+// capturePackets records all that comes to and goes from a house, the one at whose door visitors
+// come in among them, until it is closed.
+func (v *testEnv) capturePackets() (stop func() []byte) {
+	v.t.Helper()
+	file := filepath.Join(v.t.TempDir(), "tap.pcap")
+	cmd := exec.Command("tcpdump", "-i", "lo", "--immediate-mode", "-U", "-w", file, "-Z", "root", "net", "127.0.1.0/24")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	stderr, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	bufio.NewReader(stderr).ReadString('\n') // it listens
+	end := sync.OnceFunc(func() {
+		cmd.Process.Signal(syscall.SIGTERM)
+		io.Copy(io.Discard, stderr) // until it ends
+		cmd.Wait()
+	})
+	v.t.Cleanup(end)
+	return func() []byte {
+		end()
+		b, err := os.ReadFile(file)
+		if err != nil {
+			v.t.Fatal(err)
+		}
+		return b
+	}
+}
+
+// checkDNSFailover: a house that was dark comes back with a door of its own, and the name leads to both; then
+// the house of the first door burns: within a minute the name leads to the other one alone, which
+// serves as if nothing had been.
+func (v *testEnv) checkDNSFailover(offline houseConfig) {
+	v.t.Helper()
+	restarted := offline
+	restarted.listensHTTPS = true
+	v.startBox(restarted, filepath.Dir(v.boxes[offline.name].StateDir))
+	v.waitForDNS(CircleDomain, "127.0.1.1", offline.ip)
+	v.waitForDNS(offline.name+"."+CircleDomain, offline.ip)
+	v.boxes["gate"].Kill()
+	if took := v.waitForDNS(CircleDomain, offline.ip); took > time.Minute {
+		v.t.Errorf("the name led to a burnt house for %v", took)
+	}
+	resp, _, err := v.getViaIP("https://"+CircleDomain+"/login", offline.ip)
+	if err != nil || resp.StatusCode != 200 {
+		v.t.Errorf("at the house that is left: %v %v", resp, err)
+	}
+	v.checkCertRenewal(offline)
+}
+
+// checkCertRenewal: the houses that are left renew the certificate, though the house burnt that asked
+// for the first one, and visitors get the new one.
+func (v *testEnv) checkCertRenewal(at houseConfig) {
+	v.t.Helper()
+	oldExpiry := v.certExpiry(at.name)
+	v.waitFor("a certificate that others renewed, at "+at.name, func() (bool, any) {
+		resp, _, err := v.getViaIP("https://"+CircleDomain+"/login", at.ip)
+		if err != nil {
+			return false, err
+		}
+		ends := resp.TLS.PeerCertificates[0].NotAfter
+		return ends.After(oldExpiry), ends
+	})
+	for _, h := range testHouses[1:] {
+		v.waitFor("the same at "+h.name, func() (bool, any) { e := v.certExpiry(h.name); return e.After(oldExpiry), e })
+	}
+}

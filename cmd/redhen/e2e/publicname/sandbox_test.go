@@ -1,0 +1,141 @@
+//go:build night
+
+package publicname
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/media/phototest"
+	"redhen/cmd/redhen/e2e/sandboxprobe"
+	"redhen/cmd/redhen/e2e/webdriver"
+)
+
+const (
+	webUIOrigin      = "https://" + CircleDomain
+	privateImagePath = "/get/mia/hen.jpg"
+)
+
+// TestSite_IsConfinedToItsSubdomain: at a name below the circle's, a site of Gina's has all its files. It cannot read Mia's pages
+// or its neighbour, change who is logged in, or ask for a passkey.
+func TestSite_IsConfinedToItsSubdomain(t *testing.T) {
+	v := newTestEnv(t, time.Hour)
+	v.setPublicName()
+	v.publishSite("nosy", "gina", "circle", sandboxprobe.Files())
+	v.publishSite("choir", "gina", "circle", sandboxprobe.Files())
+	v.waitFor("a site's name leads to the circle's pages", func() (bool, any) {
+		page, err := readBody(v.newHTTPClient().Get("https://choir." + CircleDomain + "/"))
+		return strings.Contains(page, "Hens"), err
+	})
+	v.waitFor("Mia has a picture", func() (bool, any) {
+		err := sendRequest(t.Context(), v.newHTTPClient(), "PUT", webUIOrigin+"/dav/mia/hen.jpg", phototest.Photo{Width: 16, Height: 12}.JPEG())
+		return err == nil, err
+	})
+	v.runIPCommands("link add none type veth peer name nowhere\naddr add 198.18.0.1/24 dev none\nlink set none up\nlink set nowhere up") // else WebKit asks for no name
+	t.Cleanup(func() { v.runIPCommands("link del none") })
+	for _, k := range []webdriver.BrowserKind{webdriver.Chromium, webdriver.WebKit} {
+		t.Run(k.Name, func(t *testing.T) {
+			subEnv := *v
+			subEnv.t, subEnv.waitTimeout = t, 40*time.Second
+			mia := &browserUser{&subEnv, k.Start(t, webdriver.Config{TrustedCAs: v.pebble.Chain})}
+			mia.checkSiteSandbox(subEnv.sessionToken("gina"))
+		})
+	}
+}
+
+// sessionToken logs somebody in, and returns what their browser keeps.
+func (v *testEnv) sessionToken(login string) string {
+	v.t.Helper()
+	c := v.newHTTPClient()
+	v.postForm(c, webUIOrigin+"/login", url.Values{"login": {login}, "password": {password}})
+	for _, cookie := range c.Jar.Cookies(&url.URL{Scheme: "https", Host: CircleDomain}) {
+		if cookie.Name == "__Host-redhen" {
+			return cookie.Value
+		}
+	}
+	v.t.Fatal("no session")
+	return ""
+}
+
+// browserUser is somebody with a browser of any kind.
+type browserUser struct {
+	*testEnv
+	*webdriver.Browser
+}
+
+func (p *browserUser) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// waitForText waits until the page says something, and returns all that it says.
+func (p *browserUser) waitForText(want string) (text string) {
+	p.t.Helper()
+	p.waitFor("the page says “"+want+"”", func() (bool, any) {
+		text, _ = webdriver.RunScript[string](p.Browser, `return location.href + "\n" + document.body.innerText`) // between two pages there is none
+		return strings.Contains(text, want), text
+	})
+	return text
+}
+
+func (p *browserUser) findElement(xpath string) webdriver.Element {
+	p.t.Helper()
+	e, err := p.FindElement(xpath)
+	p.must(err)
+	return e
+}
+
+func (p *browserUser) clickText(label string) {
+	p.t.Helper()
+	p.waitForText(label)
+	p.must(p.findElement(`//main//*[self::a or self::button][normalize-space()="` + label + `"]`).Click())
+}
+
+func (p *browserUser) checkProbePassed() {
+	p.t.Helper()
+	if text := p.waitForText(sandboxprobe.FinishedText); !strings.Contains(text, sandboxprobe.PassedText) {
+		p.t.Error(text)
+	}
+}
+
+func (p *browserUser) checkSiteSandbox(otherSession string) {
+	const site, neighbour = "https://nosy." + CircleDomain + "/", "https://choir." + CircleDomain + "/"
+	p.must(p.Open("http://nosy." + CircleDomain))
+	p.clickText("Log in")
+	p.waitForText("Password")
+	p.must(p.findElement(`//input[@name="login"]`).Type("mia"))
+	p.must(p.findElement(`//input[@name="password"]`).Type(password))
+	p.clickText("Log in")
+	p.clickText("Yes, go on")
+	p.waitForText(site + "\nA nosy site")
+	p.clickText("What works")
+	p.checkProbePassed()
+	p.must(p.Open(neighbour))
+	p.clickText("Yes, go on")
+	p.waitForText(neighbour + "\nA nosy site")
+
+	p.must(p.Open(site + sandboxprobe.EscapeAttempt{CircleOrigin: webUIOrigin, PrivateImagePath: privateImagePath, NeighbourSiteURL: neighbour, Login: "gina", Password: password, SessionToken: otherSession}.RelativeURL()))
+	p.checkProbePassed()
+	p.must(p.Open(webUIOrigin + "/me"))
+	if text := p.waitForText("Hens"); !strings.Contains(text, "Mia") && !strings.Contains(text, "gina") {
+		p.t.Log("this browser takes “__Host-” cookies from sub-names: one page was nobody's, and has removed them")
+		p.must(p.Open(webUIOrigin + "/me"))
+	}
+	if text := p.waitForText("Mia"); strings.Contains(text, "gina") || !strings.Contains(text, "Log out") {
+		p.t.Errorf("after the site: %s", text)
+	}
+	width, err := webdriver.RunScript[int](p.Browser, `const i = new Image(); i.src = arguments[0]; return i.decode().then(() => i.naturalWidth)`, privateImagePath)
+	if err != nil || width == 0 {
+		p.t.Errorf("Mia does not get her own picture: %v", err)
+	}
+	has, err := webdriver.RunScript[bool](p.Browser, `return "PublicKeyCredential" in window`)
+	p.must(err)
+	p.t.Logf("this browser knows passkeys: %v", has)
+
+	p.must(p.Open("https://mill." + CircleDomain + "/login")) // one certificate is good for both, and so is one connection
+	p.waitForText("Mill")
+}

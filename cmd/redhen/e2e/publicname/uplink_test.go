@@ -1,0 +1,248 @@
+//go:build night
+
+package publicname
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/frontend/api"
+)
+
+// slowUplinkCommands is a house behind a router that sends 10 Mbit/s, and queues 300 ms of what is more. All else is
+// in this namespace: the other houses, and visitors at 203.0.113.N and 10.9.9.N.
+const slowUplinkCommands = `netns add @house
+netns add @router
+link add line type veth peer name wan netns @router
+link add lan netns @router type veth peer name eth0 netns @house
+addr add 198.51.100.1/24 dev line
+addr add 198.51.100.3/24 dev line
+link set line up
+route add 192.0.2.0/24 via 198.51.100.2
+route add local 203.0.113.0/24 dev lo
+route add local 10.9.9.0/24 dev lo
+-n @router addr add 198.51.100.2/24 dev wan
+-n @router addr add 192.0.2.1/24 dev lan
+-n @router link set wan up
+-n @router link set lan up
+-n @router route add default via 198.51.100.1
+netns exec @router sysctl -qw net.ipv4.ip_forward=1
+netns exec @router tc qdisc add dev wan root tbf rate 10mbit burst 16kb latency 300ms
+netns exec @router tc qdisc add dev lan root tbf rate 50mbit burst 32kb latency 100ms
+-n @house link set lo up
+-n @house addr add 192.0.2.2/24 dev eth0
+-n @house link set eth0 up
+-n @house route add default via 192.0.2.1`
+
+const (
+	slowHouseIP      = "192.0.2.2"
+	internetIPPrefix = "203.0.113."
+	lanIPPrefix      = "10.9.9." // where nothing is limited
+	imagesPerPage    = 4
+	imageSize        = 75_000
+)
+
+// TestUplink_StaysUsableUnderHundredVisitors: on a line of 10 Mbit/s, of which the keeper has said nothing, a hundred strangers load a page
+// of 300 KB again and again. Mia, far from home, goes on with her files at the same house.
+func TestUplink_StaysUsableUnderHundredVisitors(t *testing.T) {
+	v := newEmptyTestEnv(t, time.Hour)
+	v.createCircleWithSlowHouse()
+	files := fstest.MapFS{"index.md": {Data: []byte("# " + siteHeading)}}
+	for n := range imagesPerPage {
+		files[fmt.Sprint(n, ".jpg")] = &fstest.MapFile{Data: randomBytes(imageSize)}
+	}
+	v.publishSite("eggs", "mia", "everybody", files)
+	mia := v.clientFromIP("203.0.113.200")
+	v.waitFor("the slow house has all", func() (bool, any) {
+		err := sendRequest(t.Context(), mia, "PUT", webUIOrigin+"/dav/mia/large", randomBytes(2_000_000))
+		if err == nil {
+			err = v.loadSitePage(t.Context(), "203.0.113.201")
+		}
+		return err == nil, err
+	})
+	idle := v.measureLatencies("no visitors", mia, "", 15*time.Second)
+	loaded := v.measureLatencies("100 visitors", mia, internetIPPrefix, 100*time.Second)
+	v.measureLatencies("the same without a limit, as if at home", mia, lanIPPrefix, 30*time.Second)
+	if loaded.listing > idle.listing+300*time.Millisecond || loaded.upload > idle.upload+time.Second || loaded.download > 4*idle.download {
+		t.Errorf("among visitors %+v, alone %+v", loaded, idle)
+	}
+}
+
+// createCircleWithSlowHouse begins a circle at Mill, which reaches the name server, and has Gate join from behind the line.
+func (v *testEnv) createCircleWithSlowHouse() {
+	v.t.Helper()
+	lab := fmt.Sprint("line", os.Getpid())
+	v.t.Cleanup(func() {
+		exec.Command("ip", "netns", "del", lab+"house").Run() // perhaps it was never made
+		exec.Command("ip", "netns", "del", lab+"router").Run()
+	})
+	v.runIPCommands(strings.ReplaceAll(slowUplinkCommands, "@", lab))
+	for _, h := range []houseConfig{{name: "mill", ip: "198.51.100.1"}, {name: "oak", ip: "198.51.100.3"}, {name: "gate", ip: slowHouseIP, listensHTTPS: true, namespace: lab + "house"}} {
+		v.startBox(h, filepath.Join(v.dir, h.name))
+	}
+	mill := v.boxes["mill"]
+	if err := mill.CreateCircle(v.t.Context(), api.CreateCircleRequest{Circle: "Hens", House: "Mill", Box: "millbox", Keeper: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
+		v.t.Fatal(err)
+	}
+	v.joinCircle("oak", "oak", "mill")
+	v.joinCircle("gate", "gina", "mill")
+	v.setPublicNameAt("mill")
+}
+
+// runIPCommands runs the program of that name with each line.
+func (v *testEnv) runIPCommands(commands string) {
+	v.t.Helper()
+	for command := range strings.Lines(commands) {
+		if out, err := exec.Command("ip", strings.Fields(command)...).CombinedOutput(); err != nil {
+			v.t.Fatalf("ip %s: %v: %s", command, err, out)
+		}
+	}
+}
+
+func randomBytes(n int) []byte {
+	b := make([]byte, n)
+	rand.Read(b) // never fails
+	return b
+}
+
+// clientFromIP is a browser at an address, for which all names lead to the slow house.
+func (v *testEnv) clientFromIP(ip string) *http.Client {
+	return &http.Client{Transport: &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: v.rootCAs}, ForceAttemptHTTP2: true,
+		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}).DialContext(ctx, network, slowHouseIP+":443")
+		},
+	}}
+}
+
+func sendRequest(ctx context.Context, c *http.Client, method, address string, body []byte) error {
+	r, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	if strings.HasPrefix(address, webUIOrigin) {
+		r.SetBasicAuth("mia", password)
+		r.Header.Set("Depth", "1")
+	}
+	resp, err := c.Do(r)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if _, err = io.Copy(io.Discard, resp.Body); err == nil && resp.StatusCode >= 300 {
+		err = fmt.Errorf("%s %s: %s", method, address, resp.Status)
+	}
+	return err
+}
+
+// loadSitePage loads the page over a new connection, and then its pictures at once.
+func (v *testEnv) loadSitePage(ctx context.Context, ip string) error {
+	c := v.clientFromIP(ip)
+	defer c.CloseIdleConnections()
+	if err := sendRequest(ctx, c, "GET", "https://"+siteDomain+"/", nil); err != nil {
+		return err
+	}
+	var images errgroup.Group
+	for n := range imagesPerPage {
+		images.Go(func() error {
+			return sendRequest(ctx, c, "GET", fmt.Sprint("https://", siteDomain, "/", n, ".jpg"), nil)
+		})
+	}
+	return images.Wait()
+}
+
+// medianLatencies are how long Mia waits, in the middle of all tries.
+type medianLatencies struct{ listing, upload, download time.Duration }
+
+// measureLatencies has Mia work every few seconds for a while, among a hundred visitors from a network if one is given.
+func (v *testEnv) measureLatencies(what string, mia *http.Client, network string, span time.Duration) medianLatencies {
+	v.t.Helper()
+	ctx, cancel := context.WithTimeout(v.t.Context(), span)
+	defer cancel()
+	if network != "" {
+		defer v.startVisitors(ctx, network, span)()
+	}
+	var took [3][]time.Duration
+	for n := 0; ctx.Err() == nil; n++ {
+		time.Sleep(3 * time.Second) // a person on a real line
+		for i, do := range []struct {
+			method, path string
+			body         []byte
+		}{{"PROPFIND", "", nil}, {"PUT", "small", randomBytes(100_000)}, {"GET", "large", nil}} {
+			started := time.Now()
+			for try := 1; ; try++ {
+				err := sendRequest(v.t.Context(), mia, do.method, webUIOrigin+"/dav/mia/"+do.path, do.body)
+				if err == nil {
+					break
+				}
+				if v.t.Logf("%s: %v", what, err); network != lanIPPrefix || try == 5 {
+					v.t.FailNow()
+				}
+			}
+			if ctx.Err() == nil || n == 0 { // else the visitors have left meanwhile
+				took[i] = append(took[i], time.Since(started))
+			}
+		}
+	}
+	v.t.Logf("%s: Mia's list %s; upload of 100 KB %s; download of 2 MB %s", what, formatLatencies(took[0]), formatLatencies(took[1]), formatLatencies(took[2]))
+	return medianLatencies{median(took[0]), median(took[1]), median(took[2])}
+}
+
+// startVisitors has a hundred visit until ctx ends; tell waits for them, and says what they got.
+func (v *testEnv) startVisitors(ctx context.Context, network string, span time.Duration) (waitAndReport func()) {
+	var mu sync.Mutex // guards both
+	var took []time.Duration
+	var failed []error
+	var all sync.WaitGroup
+	for n := range 100 {
+		all.Go(func() {
+			for started := time.Now(); ctx.Err() == nil; started = time.Now() {
+				err := v.loadSitePage(ctx, fmt.Sprint(network, n+1))
+				mu.Lock()
+				if err == nil {
+					took = append(took, time.Since(started))
+				} else if ctx.Err() == nil {
+					failed = append(failed, err)
+				}
+				mu.Unlock()
+				time.Sleep(pollInterval)
+			}
+		})
+	}
+	return func() {
+		all.Wait()
+		v.t.Logf("visitors got %d whole pages in %v (%.1f Mbit/s), each after %s; %d failed",
+			len(took), span, float64(len(took)*imagesPerPage*imageSize*8)/1e6/span.Seconds(), formatLatencies(took), len(failed))
+		if network == internetIPPrefix && (len(took) < 100 || len(failed) > 0) {
+			v.t.Errorf("visitors were not served: %v", failed[:min(len(failed), 3)])
+		}
+	}
+}
+
+func median(list []time.Duration) time.Duration {
+	return slices.Sorted(slices.Values(list))[len(list)/2]
+}
+
+func formatLatencies(list []time.Duration) string {
+	if len(list) == 0 {
+		return "never"
+	}
+	return fmt.Sprintf("%.2f s (%.2f at worst of %d)", median(list).Seconds(), slices.Max(list).Seconds(), len(list))
+}

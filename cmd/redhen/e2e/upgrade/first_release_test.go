@@ -1,0 +1,142 @@
+//go:build e2e
+
+package upgrade
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
+	"redhen/images/layout"
+	"redhen/provision/ticket"
+)
+
+// Rule: boxes with the first release and with this one are one circle, whoever of them invites,
+// lets in, names or writes; and a box that was upgraded can go back.
+func TestFirstRelease_SharesCircleWithCurrent(t *testing.T) {
+	t.Parallel()
+	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
+	c := createCircle(t, old, 3)
+	l := c.startWorkload()
+	c.restartBox(0, current)
+	c.waitUntilSafe(3)
+	c.renameHouse(0, "Straße 12")
+	c.renameHouse(1, "Oak Street")
+	invited := c.inviteUser(0, 2, "Zoë Müller", "zoe")
+	c.inviteUser(1, 0, "Ben Carter", "ben")
+	c.addBox(0, old)
+	c.addBox(1, current)
+	c.waitUntil("all five houses know each other", func() bool {
+		return !slices.ContainsFunc(c.boxes, func(b *boxproc.Box) bool { r, err := b.Status(t.Context()); return err != nil || len(r.Houses) != 5 })
+	})
+	c.inviteUser(3, 4, "Clara Dean", "clara")
+	c.checkSyncClientSeesWrite(c.newDAVClient(0, 1), c.newDAVClient(1, 1))
+	c.checkSyncClientSeesWrite(c.newDAVClient(4, 1), c.newDAVClient(1, 1))
+	c.restartBox(0, old)
+	l.waitForProgress(c.boxes[:3]...)
+	l.stopAndVerify(c.boxes...)
+	l.checkReplicasIdentical(1, c.boxes...)
+	for _, b := range c.boxes {
+		c.waitForLogin(b, invited)
+	}
+}
+
+// Rule: a circle of level 2 lets no box with the first release in. Whoever invited it reads why,
+// whoever was given it reads nothing alarming, and the invite serves once the box is newer.
+func TestFirstRelease_CannotJoinNewerCircle(t *testing.T) {
+	t.Parallel()
+	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
+	c := createCircle(t, current, 1)
+	c.waitForLevel(layout.FormatLevel, c.boxes[0])
+	const image = "take the newest release"
+	c.waitForOutput(c.boxes[0], image, "invite", "box")
+	c.checkContains(c.mustBrowse(0, "/invite/box", url.Values{"friend": {"here"}}), image)
+	c.checkContains(c.mustBrowse(0, "/invite/box", url.Values{"friend": {"home"}}), image)
+	c.checkContains(c.mustBrowse(0, "/invite/gift", url.Values{"invitee": {"Dora"}, "house": {"Quay"}}), image)
+
+	invite, joiner, gift := c.createInvite(0), c.startNewBox(old), c.startGiftBox(old)
+	c.checkContains(fmt.Sprint(c.joinBox(joiner, invite.Text)), "Nothing was changed. Bring both up to date and try again.")
+	c.waitForOutput(c.boxes[gift], "Tell your friend that the box is plugged in.", "status")
+	for _, text := range []string{"House 1 wanted to join, but its redhen is too old", "The gift for House 2 is plugged in, but"} {
+		c.waitForOutput(c.boxes[0], text, "status")
+		c.waitForOutput(c.boxes[0], text, "invite", "--pending")
+		c.checkContains(c.mustBrowse(0, "/circle", nil), text)
+		c.checkContains(c.mustBrowse(0, "/invite/box", nil), text)
+	}
+	c.restartBox(joiner, current)
+	must(t, c.joinBox(joiner, invite.Text))
+	c.restartBox(gift, current)
+	c.waitUntilSafe(3)
+	if body := c.mustBrowse(0, "/circle", nil); strings.Contains(body, "too old") {
+		t.Errorf("they are still spoken of:\n%s", body)
+	}
+}
+
+// Rule: a box with this release comes home to one with the first.
+func TestFirstRelease_LetsNewerBoxRejoin(t *testing.T) {
+	t.Parallel()
+	c := createCircle(t, buildFirstRelease(t, "redhen"), 2)
+	c.takeOver()
+	c.restartBox(1, buildCurrent(t, ""))
+	c.writeFiles(c.newDAVClient(1, 1), "Maße")
+	must(t, c.waitForRejoinRequest(1, false).ApproveBox(t.Context(), "box1"))
+	c.retryUntilOK(func() error { return c.newDAVClient(0, 1).checkFiles("", fileContents{"Maße": "Maße"}) })
+	c.waitForLevel(1, c.boxes...)
+}
+
+// renameHouse gives the house of a box another name, which all boxes tell.
+func (c *testCircle) renameHouse(i int, house string) {
+	c.t.Helper()
+	if err := c.boxes[i].Rename(c.t.Context(), api.RenameRequest{House: house}); err != nil {
+		c.t.Fatal(err)
+	}
+	for _, b := range c.boxes {
+		c.waitUntil(b.StateDir+" tells of "+house, func() bool {
+			r, err := b.Status(c.t.Context())
+			return err == nil && slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Name == house })
+		})
+	}
+}
+
+// inviteUser has a person invited at one box who accepts at the page of another; all let them in.
+func (c *testCircle) inviteUser(inviter, acceptor int, fullName, login string) string {
+	c.t.Helper()
+	all := c.boxes
+	i, err := all[inviter].InviteAccount(c.t.Context(), api.InviteUserRequest{Login: login, FullName: fullName})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	page := all[acceptor].URL() + "/welcome/" + i.Code
+	c.waitUntil(fullName+" is welcome", func() bool {
+		body, err := readBody(http.Get(page))
+		return err == nil && strings.Contains(body, "Welcome to Hens")
+	})
+	form := url.Values{"person": {fullName}, "login": {login}, "password": {password}}
+	if body, err := postForm(http.DefaultClient, all[acceptor].URL(), "/welcome/"+i.Code, form); err != nil {
+		c.t.Fatalf("%s accepts: %v\n%s", fullName, err, body)
+	}
+	for _, b := range all {
+		c.waitForLogin(b, login)
+	}
+	return login
+}
+
+// waitForLogin waits until a box lets somebody in.
+func (c *testCircle) waitForLogin(b *boxproc.Box, login string) {
+	c.t.Helper()
+	c.retryUntilOK(func() error { return davClient{b.URL(), login}.checkFiles("", fileContents{"nothing.txt": ""}) })
+}
+
+// addBox brings a box with a program into the circle, by the line that another sends.
+func (c *testCircle) addBox(inviter int, program string) {
+	c.t.Helper()
+	parsed, err := ticket.Parse(c.createInvite(inviter).Text)
+	must(c.t, err)
+	must(c.t, c.joinBox(c.startNewBox(program), parsed.LinkWithSender(ticket.Sender{Person: "Anna Brown", Circle: "Hens", House: "Straße 12"})))
+}

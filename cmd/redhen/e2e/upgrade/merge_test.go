@@ -1,0 +1,30 @@
+//go:build e2e
+
+package upgrade
+
+import (
+	"fmt"
+	"testing"
+
+	"redhen/images/layout"
+)
+
+// Two circles become one only when no box of either is of the first release, and people are told which is.
+func TestCircleMerge_BlockedByOldBox(t *testing.T) {
+	t.Parallel()
+	current := buildCurrent(t, "")
+	mixed, upToDate := createCircle(t, buildFirstRelease(t, "redhen"), 1), createCircle(t, current, 1)
+	must(t, mixed.joinBox(mixed.startNewBox(current), mixed.createInvite(0).Text))
+	upToDate.waitForLevel(layout.FormatLevel, upToDate.boxes...)
+	previewMerge := func(c *testCircle, at int, ticket string) string {
+		preview, err := c.boxes[at].PreviewMerge(t.Context(), ticket)
+		return fmt.Sprint(preview, err)
+	}
+	upToDate.checkContains(previewMerge(upToDate, 0, mixed.createInvite(0).Text), "The box that made the invite", "is too old for that")
+	upToDate.checkContains(previewMerge(upToDate, 0, mixed.createInvite(1).Text), "A box of the other circle is too old for that: box0")
+	mixed.checkContains(previewMerge(mixed, 1, upToDate.createInvite(0).Text), "A box of this circle is too old for that: box0")
+
+	mixed.restartBox(0, current)
+	mixed.waitForLevel(layout.FormatLevel, mixed.boxes...)
+	mixed.checkContains(previewMerge(mixed, 1, upToDate.createInvite(0).Text), "Hens joins Hens", "will log in as keeper02")
+}

@@ -1,0 +1,229 @@
+//go:build e2e
+
+package upgrade
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"redhen/appliance/frontend/api"
+	"redhen/cmd/redhen/boxproc"
+	"redhen/images/layout"
+	"redhen/images/update/selfupdate/updatetest"
+)
+
+// Rule: boxes with the first release are upgraded one by one while people write at all houses, in
+// spaces that old boxes hold, new ones, or both. One goes back as long as not all have the new
+// release; afterwards none does.
+func TestLevel_RisesWhenLastOldBoxIsUpgraded(t *testing.T) {
+	t.Parallel()
+	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
+	c := createCircle(t, old, 3)
+	c.reduceToSingleCopies()
+	l := c.startWorkloadWithNameCollisions()
+	l.restartAndWait(0, current)
+	l.restartAndWait(1, current)
+	l.checkReplicasIdentical(1, c.boxes...)
+	const outdatedText = " has an older redhen"
+	c.waitForOutput(c.boxes[0], "House 2"+outdatedText, "status")
+	c.checkContains(c.mustBrowse(0, "/box/care", nil), "House 2"+outdatedText, "eeper2")
+	c.waitUntil("box 1 has told", func() bool { return !strings.Contains(c.mustBrowse(0, "/box/care", nil), "House 1"+outdatedText) })
+	c.checkSharingRefused(0, "House 2")
+	c.checkSiteRefused(0)
+	l.restartAndWait(1, old)
+	c.waitForOutput(c.boxes[0], "House 1"+outdatedText, "status")
+	l.restartAndWait(2, current)
+	l.checkReplicasIdentical(1, c.boxes...)
+	l.restartAndWait(1, current)
+	l.checkMigrated(c.boxes...)
+
+	c.boxes[1].Stop()
+	c.checkOldProgramRefusesToRun(c.boxes[1].Config, old)
+	l.restartAndWait(1, current)
+	l.stopAndVerify(c.boxes...)
+	l.checkReplicasIdentical(layout.FormatLevel, c.boxes...)
+	c.checkSharingWorks(0, 2)
+	c.checkWebxdcAppReplicates(0, 2)
+}
+
+// Rule: the circle rises when its last old box leaves. What that alone held came to the
+// others as a snapshot of the first release.
+func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
+	t.Parallel()
+	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
+	c := createCircle(t, old, 3)
+	c.reduceToSingleCopies()
+	l := c.startWorkloadWithNameCollisions()
+	l.restartAndWait(0, current)
+	l.restartAndWait(1, current)
+	c.mustBrowse(2, "/me/copies", url.Values{"copies": {"3"}}) // the first release cannot hand an only copy over
+	c.waitUntil("the new boxes hold its space", func() bool { return len(stateFilePaths(c.boxes[0])) == 3 && len(stateFilePaths(c.boxes[1])) == 4 })
+	l.checkReplicasIdentical(1, c.boxes...)
+	c.waitUntilSafe(3)
+	l.stopFuncs[2]()
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	defer cancel()
+	must(t, c.boxes[2].Retire(ctx, api.RetireRequest{Confirm: "box2"}, func(api.RetireProgress) {}))
+	l.checkMigrated(c.boxes[:2]...)
+	l.stopAndVerify(c.boxes[:2]...)
+}
+
+// Rule: the circle rises when its last old box is given up. What that wrote into its journal
+// arrives after the switch, once it is upgraded and home.
+func TestLevel_RisesWhenLastOldBoxIsDeclaredLost(t *testing.T) {
+	t.Parallel()
+	old, current := buildFirstRelease(t, "redhen"), buildCurrent(t, "")
+	c := createCircle(t, old, 3)
+	l := c.startWorkloadWithNameCollisions()
+	l.restartAndWait(0, current)
+	l.restartAndWait(1, current)
+	c.boxes[2].Kill()
+	l.stopFuncs[2]()
+	for i, more := 0, 1; more > 0; i++ {
+		c.retryUntilOK(func() error {
+			result, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{Box: "box2", Confirm: "House 2", Keeper: keeperLogin(i), Password: password})
+			more = result.SignaturesNeeded
+			return err
+		})
+	}
+	l.checkMigrated(c.boxes[:2]...)
+	l.stop()
+	l.checkRejoinRefusedAsTooOld(2)
+	l.upgradeAndRejoin(2)
+}
+
+// Rule: of two houses the new one gave the old one up, and rose. The old one is back: it takes the
+// release from its friend, by itself, and comes home with all that it has.
+func TestFirstRelease_RemovedBoxUpdatesAndRejoins(t *testing.T) {
+	t.Parallel()
+	card := buildFirstRelease(t, "card")
+	c := createCircle(t, buildFirstRelease(t, "redhen"), 2)
+	c.installUpdate(0, makeUpdateFile(t, buildCurrent(t, ""), 2))
+	c.waitForOutput(c.boxes[1], "was updated", "diary")
+	l := c.startWorkloadWithNameCollisions()
+	l.waitForProgress(c.boxes...)
+	l.stop()
+	c.takeOver()
+	c.waitForLevel(layout.FormatLevel, c.boxes[0])
+	if !l.runRound(c.newDAVClient(0, 1), "meanwhile/", true) {
+		t.Error("the house that went on does not serve")
+	}
+	l.checkRejoinRefusedAsTooOld(1)
+	c.checkContains(c.mustBrowse(0, "/circle/home", nil), "First box1 needs a newer redhen.")
+	b := c.boxes[1]
+	b.Stop()
+	runCommand(t, "", card, b.StateDir, fmt.Sprint(b.P2PPort), t.TempDir(), fmt.Sprintf("%x", updatetest.NewStamp(2).TrustedKeys[0]))
+	l.upgradeAndRejoin(1)
+}
+
+// reduceToSingleCopies has the files of the second and the third keeper be at their own boxes alone.
+func (c *testCircle) reduceToSingleCopies() {
+	c.t.Helper()
+	for i := 1; i < 3; i++ {
+		c.mustBrowse(i, "/me/copies", url.Values{"copies": {"1"}})
+	}
+	c.waitUntil("two spaces have one copy each", func() bool {
+		return len(stateFilePaths(c.boxes[0])) == 2 && len(stateFilePaths(c.boxes[1])) == 3 && len(stateFilePaths(c.boxes[2])) == 3
+	})
+}
+
+// startWorkloadWithNameCollisions gives each space names that are two at level 1 and one at level 2, and begins the load.
+func (c *testCircle) startWorkloadWithNameCollisions() *workload {
+	c.t.Helper()
+	for owner := range c.boxes {
+		c.writeFiles(c.newDAVClient(0, owner), "Maße.txt", "Masse.txt", "Busse.txt", "Buße.txt", "ılık.txt")
+	}
+	return c.startWorkload()
+}
+
+// restartAndWait restarts a box with another program; then all boxes serve all spaces.
+func (l *workload) restartAndWait(i int, program string) {
+	l.circle.t.Helper()
+	l.circle.restartBox(i, program)
+	l.waitForProgress(l.circle.boxes...)
+	l.circle.waitUntilSafe(len(l.circle.boxes))
+}
+
+// checkMigrated sees that the circle and its spaces have level 2, and what became of the twins.
+func (l *workload) checkMigrated(boxes ...*boxproc.Box) {
+	c := l.circle
+	c.t.Helper()
+	c.waitForLevel(layout.FormatLevel, boxes...)
+	want := fileContents{
+		"Maße.txt": "Maße.txt", "Masse (2).txt": "Masse.txt", "Busse.txt": "Busse.txt", "Buße (2).txt": "Buße.txt",
+		"ılık.txt": "ılık.txt", "ilik.txt": "",
+	}
+	for _, b := range boxes {
+		for owner := range l.stopFuncs {
+			c.retryUntilOK(func() error { return davClient{b.URL(), keeperLogin(owner)}.checkFiles("", want) })
+		}
+	}
+	l.waitForProgress(boxes...)
+	l.checkReplicasIdentical(layout.FormatLevel, boxes...)
+}
+
+// checkRejoinRefusedAsTooOld starts a box that was given up with its old program: it serves by its journal, and is not let in.
+func (l *workload) checkRejoinRefusedAsTooOld(i int) {
+	c := l.circle
+	c.t.Helper()
+	c.restartBox(i, c.boxes[i].Program)
+	at := c.waitForRejoinRequest(i, true)
+	c.checkContains(fmt.Sprint(at.ApproveBox(c.t.Context(), fmt.Sprint("box", i))), "too old for this circle")
+	c.waitForOutput(at, "needs a newer redhen before it can come home", "status")
+	c.waitForOutput(c.boxes[i], "Call whoever looks after", "status")
+	if !l.runRound(c.newDAVClient(i, i), "apart/", false) {
+		c.t.Error("the box that is back does not serve")
+	}
+	c.writeFiles(c.newDAVClient(i, i), "Floß.txt", "Floss.txt")
+	if a := c.newDAVClient(i, i).requestFile("PUT", "Masse.txt", "changed apart"); a.header.Get("Redhen-Kept") != "1" {
+		c.t.Errorf("a write for the journal: %+v", a)
+	}
+}
+
+// upgradeAndRejoin upgrades that box and lets it in; all that anybody wrote is everywhere.
+func (l *workload) upgradeAndRejoin(i int) {
+	c := l.circle
+	c.t.Helper()
+	c.restartBox(i, buildCurrent(c.t, ""))
+	must(c.t, c.waitForRejoinRequest(i, false).ApproveBox(c.t.Context(), fmt.Sprint("box", i)))
+	c.waitUntilSafe(len(c.boxes))
+	l.stopAndVerify(c.boxes...)
+	l.checkReplicasIdentical(layout.FormatLevel, c.boxes...)
+	list, err := c.boxes[0].ListDir(c.t.Context(), keeperLogin(i), "")
+	must(c.t, err)
+	names := map[string]string{} // by content
+	for _, e := range list {
+		names[c.newDAVClient(0, i).requestFile("GET", e.Name, "").body] = e.Name
+	}
+	// Writes overtake each other: either twin of the journal may be the one that stands beside the other.
+	for content, want := range map[string]string{"Maße.txt": "Maße.txt", "changed apart": "Masse (", "Floß.txt": "Floß", "Floss.txt": "Floss"} {
+		if !strings.HasPrefix(names[content], want) {
+			c.t.Errorf("%q is called %q, want %q", content, names[content], want)
+		}
+	}
+}
+
+// checkOldProgramRefusesToRun starts a box with a program that is too old and takes no updates, and sees that it says
+// so on its pages and is no part of the circle.
+func (c *testCircle) checkOldProgramRefusesToRun(cfg boxproc.Config, program string) {
+	c.t.Helper()
+	cmd := exec.CommandContext(c.t.Context(), program, "run", "--state", cfg.StateDir, "--http", cfg.HTTPAddr, "--p2p", fmt.Sprint(cfg.P2PPort), "--no-lan", "--listen", "127.0.0.1")
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	must(c.t, cmd.Start())
+	c.waitUntil("the page says that the box is too old", func() bool {
+		page, _ := readBody(http.Get("http://" + cfg.HTTPAddr))
+		return strings.Contains(page, "older than what its circle keeps by now")
+	})
+	cmd.Process.Signal(os.Interrupt)
+	if err := cmd.Wait(); err == nil || !strings.Contains(stderr.String(), "nothing is lost") {
+		c.t.Errorf("it ended with %v, and said %s", err, stderr.String())
+	}
+}

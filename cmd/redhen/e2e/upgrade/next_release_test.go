@@ -1,0 +1,91 @@
+//go:build e2e
+
+package upgrade
+
+import (
+	"bytes"
+	"mime/multipart"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"redhen/images/layout"
+)
+
+// Rule: a gift with this release gets the next one from its giver, restarts and joins; of one that
+// takes no updates the giver is told. A member that finds itself too old takes the release from a
+// friend, or from its keeper.
+func TestNextRelease_UpdatesOutdatedBox(t *testing.T) {
+	t.Parallel()
+	current, next := buildUpdatable(t), makeUpdateFile(t, buildCurrent(t, "redhen_next"), layout.FormatLevel+1)
+	c := createCircle(t, current, 1)
+	c.writeFiles(c.newDAVClient(0, 0), "kept")
+	c.installUpdate(0, next)
+	c.waitForLevel(layout.FormatLevel+1, c.boxes[0])
+	c.checkContains(c.createInvite(0).VersionHint, "take redhen 0.2")
+
+	gift := c.startGiftBox(current)
+	c.waitForOutput(c.boxes[0], "The gift for House 1 is plugged in, but", "status")
+	c.waitForOutput(c.boxes[gift], "Tell your friend that the box is plugged in.", "status")
+	c.restartBox(gift, current, "--updates")
+	c.waitForRelease(c.boxes[gift], 2)
+	c.waitUntilSafe(2)
+
+	c.boxes[0].Stop()
+	c.checkOldProgramRefusesToRun(c.boxes[0].Config, current)
+	c.restartWithoutUpdates(0)
+	c.waitForRelease(c.boxes[0], 2)
+	c.waitUntilSafe(2)
+
+	c.boxes[gift].Stop()
+	c.restartWithoutUpdates(0)
+	c.waitForOutput(c.boxes[0], "This box needs an update", "status")
+	c.checkContains(c.newDAVClient(0, 0).requestFile("GET", "kept", "").body, "This box needs an update", "/update")
+	if a := c.newDAVClient(0, 7).uploadUpdate(nil); a.statusCode != http.StatusUnauthorized {
+		t.Errorf("an update from a stranger: %+v", a)
+	}
+	c.checkContains(c.newDAVClient(0, 0).uploadUpdate([]byte("a picture, and no update")).body, "This is no update file.")
+	c.checkContains(c.newDAVClient(0, 0).uploadUpdate(next).body, "Release 0.2 is installed.")
+	c.waitForRelease(c.boxes[0], 2)
+	must(t, c.newDAVClient(0, 0).checkFiles("", fileContents{"kept": "kept"}))
+}
+
+// Rule: a box with this release that was given up by a friend with the next takes that at once, and comes home.
+func TestNextRelease_UpdatesRemovedBoxBeforeRejoin(t *testing.T) {
+	t.Parallel()
+	current, next := buildUpdatable(t), makeUpdateFile(t, buildCurrent(t, "redhen_next"), layout.FormatLevel+1)
+	c := createCircle(t, current, 2)
+	c.installUpdate(0, next)
+	c.waitForLevel(layout.FormatLevel, c.boxes...)
+	c.takeOver()
+	c.waitForLevel(layout.FormatLevel+1, c.boxes[0])
+	c.restartBox(1, current)
+	c.waitForOutput(c.boxes[1], "needs a newer redhen before it can come home", "status")
+	c.writeFiles(c.newDAVClient(1, 1), "apart")
+	c.restartBox(1, current, "--updates")
+	c.waitForRelease(c.boxes[1], 2)
+	must(t, c.waitForRejoinRequest(1, false).ApproveBox(t.Context(), "box1"))
+	c.retryUntilOK(func() error { return c.newDAVClient(0, 1).checkFiles("", fileContents{"apart": "apart"}) })
+}
+
+// restartWithoutUpdates starts an installed box without the releases that it has taken, as on an older card.
+func (c *testCircle) restartWithoutUpdates(i int) {
+	c.t.Helper()
+	b := c.boxes[i]
+	b.Stop()
+	for _, name := range []string{"programs", "update.json"} {
+		must(c.t, os.RemoveAll(filepath.Join(b.StateDir, name)))
+	}
+	c.restartBox(i, b.Program, "--updates")
+}
+
+// uploadUpdate sends an update as the form of a box that is too old does.
+func (d davClient) uploadUpdate(file []byte) davResponse {
+	var body bytes.Buffer // writing to it never fails
+	form := multipart.NewWriter(&body)
+	part, _ := form.CreateFormFile("update", "redhen.update")
+	part.Write(file)
+	form.Close()
+	return d.requestURL("POST", d.baseURL+"/update", body.String(), "Content-Type", form.FormDataContentType())
+}

@@ -1,0 +1,52 @@
+package webdriver
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"strings"
+)
+
+// The size of a phone's screen.
+const screenWidth, screenHeight = 390, 844
+
+// Chromium is the browser of Android phones, and of most computers.
+var Chromium = BrowserKind{Name: "Chromium", driverProgram: "chromedriver", capabilities: func(cfg Config) (map[string]any, error) {
+	binary, err := findProgram("chromium", "chromium-browser", "google-chrome")
+	options := map[string]any{
+		"binary": binary,
+		"args": []string{"--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run", "--disable-background-networking",
+			"--disable-component-update", "--disable-sync", "--disable-quic", "--disable-extensions", "--mute-audio", "--hide-scrollbars", "--lang=en-GB",
+			"--ignore-certificate-errors-spki-list=" + cfg.TrustedSPKIHashes()},
+		"mobileEmulation": map[string]any{
+			"deviceMetrics": map[string]any{"width": screenWidth, "height": screenHeight, "pixelRatio": 2, "touch": true, "mobile": true},
+		},
+	}
+	return map[string]any{"browserName": "chrome", "goog:chromeOptions": options}, err
+}}
+
+// Firefox is Firefox. Its window is 500 pixels wide at least: they are made larger.
+var Firefox = BrowserKind{Name: "Firefox", driverProgram: "geckodriver", capabilities: func(cfg Config) (map[string]any, error) {
+	binary, err := findProgram("firefox-esr", "firefox")
+	return map[string]any{"browserName": "firefox", "moz:firefoxOptions": map[string]any{
+		"binary": binary, "args": []string{"-headless", "--width=500", "--height=1080"},
+		"prefs": map[string]any{"intl.accept_languages": "en-GB", "layout.css.devPixelsPerPx": "1.282", "javascript.enabled": !cfg.DisableJavaScript},
+	}}, err
+}}
+
+// WebKit is the engine of Safari, and of every browser on an iPhone.
+var WebKit = BrowserKind{Name: "WebKit", driverProgram: "WebKitWebDriver", needsDisplay: true, capabilities: func(cfg Config) (map[string]any, error) {
+	binary, err := findProgram("/usr/lib/*/webkit2gtk-4.1/MiniBrowser", "/usr/lib/*/webkit2gtk-4.0/MiniBrowser", "/usr/libexec/webkit2gtk-4.1/MiniBrowser")
+	return map[string]any{
+		"acceptInsecureCerts": len(cfg.TrustedCAs) > 0, "webkitgtk:browserOptions": map[string]any{"binary": binary, "args": []string{"--automation"}},
+	}, err
+}}
+
+// TrustedSPKIHashes are those of Trusts, as Chromium takes them.
+func (cfg Config) TrustedSPKIHashes() string {
+	var keys []string
+	for _, c := range cfg.TrustedCAs {
+		sum := sha256.Sum256(c.RawSubjectPublicKeyInfo)
+		keys = append(keys, base64.StdEncoding.EncodeToString(sum[:]))
+	}
+	return strings.Join(keys, ",")
+}

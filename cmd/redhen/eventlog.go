@@ -1,0 +1,28 @@
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+)
+
+func (a *app) eventLogCommand() *cobra.Command {
+	var limit int
+	cmd := &cobra.Command{
+		Use: "log", Aliases: []string{"diary"}, Short: "What happened in the circle", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			events, err := a.apiClient().EventLog(cmd.Context(), limit)
+			if err != nil {
+				return err
+			}
+			return a.printResult(events, func(w io.Writer) {
+				for _, l := range events {
+					fmt.Fprintf(w, "%s %s  %s %s\n", l.Day, l.Time.Format("15:04"), l.Description, l.DataLoss)
+				}
+			})
+		},
+	}
+	cmd.Flags().IntVar(&limit, "limit", 20, "how many lines, the newest first")
+	return cmd
+}

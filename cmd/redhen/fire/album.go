@@ -1,0 +1,145 @@
+package fire
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/cmd/redhen/boxproc"
+)
+
+// albumPhotoCount is how many photos the person shows to the three keepers. Each gives every one a heart and a comment.
+const albumPhotoCount = 4
+
+// albumActivity is an album in which people speak while a house burns.
+type albumActivity struct {
+	albumSpace string // the name of its space
+	keepers    []keeperSession
+	group      errgroup.Group
+}
+
+// keeperSession is a keeper at the pages of their own box.
+type keeperSession struct {
+	login   string
+	box     *boxproc.Box
+	session *http.Cookie
+}
+
+// newAlbumActivity has the person make the album, and the keepers log in.
+func (s *scenario) newAlbumActivity(ctx context.Context, session *http.Cookie) (*albumActivity, error) {
+	a, b, c, _ := scenarioHouses()
+	t := &albumActivity{keepers: []keeperSession{{login: a.keeperLogin, box: s.boxA}, {login: b.keeperLogin, box: s.boxB}, {login: c.keeperLogin, box: s.boxC}}}
+	var group errgroup.Group
+	for i, k := range t.keepers {
+		group.Go(func() (err error) {
+			t.keepers[i].session, err = logInAs(ctx, k.box, k.login)
+			return err
+		})
+	}
+	group.Go(func() (err error) {
+		t.albumSpace, err = createSharedAlbum(ctx, s.boxA, session)
+		return err
+	})
+	return t, group.Wait()
+}
+
+// createSharedAlbum ticks everybody, and returns the name of the album.
+func createSharedAlbum(ctx context.Context, box *boxproc.Box, session *http.Cookie) (string, error) {
+	page, err := getPage(ctx, box, session, "/albums/show")
+	if err != nil {
+		return "", err
+	}
+	form := url.Values{"title": {"By the sea"}}
+	for _, m := range regexp.MustCompile(`name="who" value="(\w+)"`).FindAllSubmatch(page, -1) {
+		form.Add("who", string(m[1]))
+	}
+	for i := range albumPhotoCount {
+		form.Add("pick", photoName(i))
+	}
+	resp, err := postForm(ctx, box, session, "/albums/show", form)
+	if err != nil {
+		return "", err
+	}
+	return regexp.MustCompile(`album\.[0-9a-f]+`).FindString(resp.Header.Get("Location")), nil
+}
+
+// startPosting has all speak, and returns when the first keeper is in the middle of it. Whose box stops answering sends the
+// same form again at the house that is to stand.
+func (t *albumActivity) startPosting(ctx context.Context, survivor *boxproc.Box) {
+	middle := make(chan struct{})
+	begun := time.Now().UnixMilli()
+	for n, k := range t.keepers {
+		t.group.Go(func() error {
+			var err error
+			for i := range 2 * albumPhotoCount {
+				if n == 0 && i == 3 {
+					close(middle)
+				}
+				form := url.Values{"what": {"like"}, "on": {"yes"}}
+				if i%2 == 1 {
+					form = url.Values{"what": {"say"}, "comment": {commentText(k.login)}, "begun": {fmt.Sprint(begun)}}
+				}
+				if err == nil {
+					err = k.postWithFailover(ctx, t.photoPagePath(i/2), form, survivor)
+				}
+			}
+			return err
+		})
+	}
+	<-middle
+}
+
+func (k *keeperSession) postWithFailover(ctx context.Context, page string, form url.Values, survivor *boxproc.Box) error {
+	resp, err := postForm(ctx, k.box, k.session, page, form)
+	if resp == nil && k.box != survivor {
+		k.box = survivor
+		_, err = postForm(ctx, k.box, k.session, page, form)
+	}
+	return err
+}
+
+func (t *albumActivity) photoPagePath(photo int) string {
+	return "/photo/" + t.albumSpace + "/" + photoName(photo)
+}
+
+func commentText(login string) string { return "What a day, says " + login }
+
+// verifyAlbumActivity looks at every box for what was said.
+func (s *scenario) verifyAlbumActivity(ctx context.Context) error {
+	start := time.Now()
+	if err := s.albumActivity.group.Wait(); err != nil {
+		return err
+	}
+	for _, box := range []*boxproc.Box{s.boxB, s.boxC, s.boxD} {
+		if err := s.albumActivity.verifyAt(ctx, box); err != nil {
+			return err
+		}
+	}
+	s.printCount("fire_hearts_and_comments_there_once", 2*albumPhotoCount*len(s.albumActivity.keepers), "writes")
+	s.printSeconds("fire_hearts_and_comments_read_after", time.Since(start))
+	return nil
+}
+
+// verifyAt returns nil when a box shows every heart and every comment, once.
+func (t *albumActivity) verifyAt(ctx context.Context, box *boxproc.Box) error {
+	for i := range albumPhotoCount {
+		page, err := getPage(ctx, box, t.keepers[1].session, t.photoPagePath(i))
+		if err != nil {
+			return err
+		}
+		hearts := strings.ToLower(regexp.MustCompile(`Hearts from [^<]*`).FindString(string(page)))
+		_, comments, _ := strings.Cut(string(page), `<ul class="comments">`)
+		for _, k := range t.keepers {
+			if h, c := strings.Count(hearts, k.login), strings.Count(comments, commentText(k.login)); h != 1 || c != 1 {
+				return fmt.Errorf("%s%s has %d hearts and %d comments of %s, want one of each", box.URL(), t.photoPagePath(i), h, c, k.login)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,175 @@
+package fire
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/circle/drill"
+	"redhen/appliance/frontend/api"
+	"redhen/cmd/redhen/boxproc"
+)
+
+// partitionedWriteCount is how many files each of two houses writes without the other.
+const partitionedWriteCount = 20
+
+// RunRejoin is the story of two houses that write without each other, one of which is
+// taken for lost and comes back: nothing that either wrote is lost.
+func RunRejoin(ctx context.Context, cfg Config) error {
+	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"each writes alone", (*scenario).writeWhilePartitioned},
+		scenarioPhase{"one takes over", (*scenario).takeOver}, scenarioPhase{"the other comes home", (*scenario).rejoinLostBox})
+}
+
+// writeWhilePartitioned has both houses write side by side while no line joins them: files of their
+// own, and some under the same names. Then one of them burns, as far as the other can know.
+func (s *scenario) writeWhilePartitioned(ctx context.Context) error {
+	if err := writeSmallFile(ctx, newDAVClient(s.boxA), s.ledger, "before.txt", nil); err != nil {
+		return err
+	}
+	houseA, houseB, _, _ := scenarioHouses()
+	if err := s.waitUntilSafe(ctx, s.boxB, houseA.houseName, houseB.houseName); err != nil {
+		return err
+	}
+	cancelDrill, err := s.partitionHouses(ctx)
+	if err != nil {
+		return err
+	}
+	defer cancelDrill()
+	start := time.Now()
+	var group errgroup.Group
+	group.Go(func() error { return s.writeOwnAndConflictingFiles(ctx, s.boxA, "hen") })
+	group.Go(func() error { return s.writeOwnAndConflictingFiles(ctx, s.boxB, "finch") })
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	s.printSeconds("back_both_wrote_alone_in", time.Since(start))
+	s.boxA.Kill()
+	return nil
+}
+
+// partitionHouses ends all links between the two houses, by a fire drill that one orders at the other:
+// for a minute, whatever mend does, which lets the drill go.
+func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err error) {
+	houseA, houseB, _, _ := scenarioHouses()
+	ctx, cancelDrill = context.WithCancel(ctx)
+	silent, ended := make(chan struct{}), make(chan error, 1)
+	go func() {
+		_, err := s.boxB.RunDrill(ctx, api.DrillRequest{House: houseA.houseName, Keeper: houseB.keeperLogin, Password: password}, func(step api.DrillProgress) {
+			if step.Stage == drill.StageOffline {
+				close(silent)
+			}
+		})
+		ended <- err
+	}()
+	select {
+	case <-silent:
+		return cancelDrill, nil
+	case err := <-ended:
+		cancelDrill()
+		return nil, fmt.Errorf("cut the line by a drill: %w", err)
+	}
+}
+
+func (s *scenario) writeOwnAndConflictingFiles(ctx context.Context, box *boxproc.Box, boxName string) error {
+	client := newDAVClient(box)
+	for i := range partitionedWriteCount {
+		if err := writeSmallFile(ctx, client, s.isolatedLedger, fmt.Sprintf("%s %03d.txt", boxName, i), nil); err != nil {
+			return err
+		}
+		body := conflictingContent(boxName, i)
+		if _, err := client.put(ctx, fmt.Sprintf("both %03d.txt", i), strings.NewReader(body)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func conflictingContent(boxName string, i int) string {
+	return fmt.Sprintf("%s wrote this, the %dth", boxName, i)
+}
+
+// rejoinLostBox starts the lost box again; it asks to come home and is let in.
+func (s *scenario) rejoinLostBox(ctx context.Context) (err error) {
+	houseA, houseB, _, _ := scenarioHouses()
+	start := time.Now()
+	if s.boxA, err = boxproc.Start(ctx, s.boxA.Config); err != nil {
+		return err
+	}
+	if err := s.verifyFiles(ctx, s.boxA, s.ledger.durableFiles()); err != nil {
+		return err
+	}
+	if err := s.waitForRejoinRequest(ctx, houseA.boxName); err != nil {
+		return err
+	}
+	s.printSeconds("back_asked_to_come_home_after", time.Since(start))
+	if err := s.runCLI(ctx, s.boxB, "", nil, "invite", "--approve", houseA.boxName); err != nil {
+		return err
+	}
+	if err := s.waitUntilSafe(ctx, s.boxB, houseA.houseName, houseB.houseName); err != nil {
+		return err
+	}
+	s.printSeconds("back_safe_again_after", time.Since(start))
+	for _, box := range []*boxproc.Box{s.boxA, s.boxB} {
+		if err := errors.Join(s.verifyFiles(ctx, box, s.ledger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedLedger.allFiles())); err != nil {
+			return err
+		}
+	}
+	return s.verifyConflictCopies(ctx)
+}
+
+// waitForRejoinRequest waits until the box asks to be let in.
+func (s *scenario) waitForRejoinRequest(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
+	for {
+		var inv api.InviteList
+		err := s.runCLI(ctx, s.boxB, "", &inv, "invite", "--pending")
+		if slices.ContainsFunc(inv.PendingBoxes, func(w api.PendingBox) bool { return w.Box == name && w.IsRejoining }) {
+			return nil
+		}
+		if pause(ctx, pollInterval) != nil {
+			return fmt.Errorf("%s never asked to come home: %w", name, errors.Join(ctx.Err(), err))
+		}
+	}
+}
+
+// verifyConflictCopies looks for what both houses wrote under the same names: one bears the
+// name, the other stands beside it.
+func (s *scenario) verifyConflictCopies(ctx context.Context) error {
+	houseA, houseB, _, _ := scenarioHouses()
+	client := newDAVClient(s.boxA)
+	var lost []error
+	for i := range partitionedWriteCount {
+		texts := map[fileHash]bool{}
+		names := []string{fmt.Sprintf("both %03d.txt", i)}
+		for _, day := range []time.Time{s.startTime, time.Now()} { // midnight may have passed
+			names = append(names, conflictCopyName(i, houseA.houseName, day), conflictCopyName(i, houseB.houseName, day))
+		}
+		for _, name := range names {
+			if got, err := client.getHash(ctx, name); err == nil {
+				texts[got] = true
+			}
+		}
+		for _, boxName := range []string{"hen", "finch"} {
+			if !texts[sha256.Sum256([]byte(conflictingContent(boxName, i)))] {
+				lost = append(lost, fmt.Errorf("what %s wrote to both %03d.txt is nowhere", boxName, i))
+			}
+		}
+	}
+	if len(lost) > 0 {
+		return fmt.Errorf("LOST: %w", errors.Join(lost[:min(len(lost), 5)]...))
+	}
+	s.printCount("back_same_names_side_by_side", partitionedWriteCount, "pairs")
+	return nil
+}
+
+// conflictCopyName is what a file is called that stands beside its rival, written on a day.
+func conflictCopyName(i int, house string, day time.Time) string {
+	return fmt.Sprintf("both %03d (kept at %s, %s).txt", i, house, day.UTC().Format("2 Jan"))
+}

@@ -1,0 +1,280 @@
+package fire
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/feature/site/templates"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/cmd/redhen/boxproc"
+)
+
+const (
+	listSiteName    = "shopping"
+	listTitle       = "For the picnic"
+	addItemInterval = 150 * time.Millisecond
+)
+
+// shoppingList is a shopping list to which the keepers add, each at their own house, while that of its maker burns.
+type shoppingList struct {
+	clients             []*listClient
+	survivor            *boxproc.Box
+	fireStarted         chan struct{} // closed just before the fire
+	group               errgroup.Group
+	stopClients         context.CancelFunc
+	lastDurableAddNanos atomic.Int64 // when an entry was begun that two houses keep, in Unix nanoseconds
+}
+
+// listClient does what webxdc.js does in a browser.
+type listClient struct {
+	keeperSession
+	sitePath, webxdcAddr string // of their pages, with a ticket; and their own at the site
+	turnToken            chan struct{}
+	cursor               string
+	seenItems            map[string]bool // by that mark
+	addedItems           []addedItem
+}
+
+// addedItem is an entry that was answered.
+type addedItem struct {
+	text                           string
+	box                            *boxproc.Box
+	copies                         int
+	requestedAt, loadedAt, ackedAt time.Time // when the page was asked for, when it was there, and when the entry was answered
+}
+
+// publishShoppingList publishes the starter at the box that will burn, which then leads its space.
+func (s *scenario) publishShoppingList(ctx context.Context) error {
+	files, err := templates.RenderFiles("shopping", listTitle, nil)
+	if err != nil {
+		return err
+	}
+	dir := filepath.Join(s.dir, listSiteName)
+	if err := os.CopyFS(dir, files); err != nil {
+		return err
+	}
+	return s.runCLI(ctx, s.boxA, password, nil, "site", listSiteName, "--from", dir, "--as", testUser)
+}
+
+// startShoppingList has the keepers add to the list until its report. Until the fire they take turns: the lead of a
+// space follows a box that writes by itself.
+func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *boxproc.Box) (*shoppingList, error) {
+	sh := &shoppingList{survivor: survivor, fireStarted: make(chan struct{})}
+	for _, k := range keepers {
+		v := &listClient{keeperSession: k, seenItems: map[string]bool{}, turnToken: make(chan struct{}, 1)}
+		if err := v.fetchAccessTicket(ctx); err != nil {
+			return nil, err
+		}
+		sh.clients = append(sh.clients, v)
+	}
+	runCtx, cancel := context.WithCancel(ctx)
+	sh.stopClients = cancel
+	sh.clients[0].turnToken <- struct{}{}
+	for i, v := range sh.clients {
+		next := sh.clients[(i+1)%len(sh.clients)]
+		sh.group.Go(func() (err error) {
+			for err == nil && pause(runCtx, addItemInterval) == nil {
+				select {
+				case <-v.turnToken:
+					err = sh.addNextItem(ctx, v)
+					next.turnToken <- struct{}{}
+				case <-sh.fireStarted:
+					err = sh.addNextItem(ctx, v)
+				case <-runCtx.Done():
+				}
+			}
+			return err
+		})
+	}
+	return sh, nil
+}
+
+// addNextItem has a shopper add one more thing. The first, whose box burns, sends the same again at the house that is to stand.
+func (sh *shoppingList) addNextItem(ctx context.Context, v *listClient) error {
+	n := len(v.addedItems)
+	item := fmt.Sprintf("%d eggs for %s", n, v.login)
+	err := v.addItem(ctx, item)
+	if errors.Is(err, errNoResponse) && v == sh.clients[0] && v.box != sh.survivor {
+		v.box = sh.survivor
+		err = v.addItem(ctx, item)
+	}
+	if err == nil && v.addedItems[n].copies > 1 {
+		sh.lastDurableAddNanos.Store(v.addedItems[n].requestedAt.UnixNano())
+	}
+	return err
+}
+
+// fetchAccessTicket gets the ticket, which holds at every house.
+func (v *listClient) fetchAccessTicket(ctx context.Context) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, v.box.URL()+access.SitePath(listSiteName), nil)
+	if err != nil {
+		return err
+	}
+	req.AddCookie(v.session)
+	resp, err := newWebClient().Do(req)
+	if err != nil {
+		return err
+	}
+	resp.Body.Close()
+	v.sitePath = resp.Header.Get("Location")
+	script, err := v.request(ctx, "webxdc.js", nil)
+	found := regexp.MustCompile(`"addr":"(\w+)"`).FindSubmatch(script)
+	if found == nil {
+		return errors.Join(fmt.Errorf("the list does not know %s: %s", v.login, resp.Status), err)
+	}
+	v.webxdcAddr = string(found[1])
+	return nil
+}
+
+// errNoResponse says that a box did not answer at all.
+var errNoResponse = errors.New("no answer")
+
+// request gets something of the site, or posts a body.
+func (v *listClient) request(ctx context.Context, path string, body []byte) ([]byte, error) {
+	method := map[bool]string{true: http.MethodGet, false: http.MethodPost}[body == nil]
+	req, err := http.NewRequestWithContext(ctx, method, v.box.URL()+v.sitePath+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	resp, err := newWebClient().Do(req)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errNoResponse, err)
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errNoResponse, err)
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s %q of the list at %s: %s: %.200s", method, path, v.box.URL(), resp.Status, b)
+	}
+	return b, nil
+}
+
+// addItem opens the page, hears what is new, and puts a thing on the list.
+func (v *listClient) addItem(ctx context.Context, item string) error {
+	a := addedItem{text: item, box: v.box, requestedAt: time.Now()}
+	if page, err := v.request(ctx, "", nil); err != nil || !bytes.Contains(page, []byte(listTitle)) {
+		return errors.Join(errors.New("the list does not open"), err)
+	}
+	if _, err := v.fetchUpdates(ctx); err != nil {
+		return err
+	}
+	a.loadedAt = time.Now()
+	body, err := v.request(ctx, "_updates", fmt.Appendf(nil, `{"key":%[1]q,"as":%[2]q,"update":{"payload":{"time":1,"set":{"thing/%[1]s":{"text":%[1]q}}}}}`, item, v.webxdcAddr))
+	if err != nil {
+		return err
+	}
+	var receipt struct{ Kept int }
+	err = json.Unmarshal(body, &receipt)
+	a.copies, a.ackedAt = receipt.Kept, time.Now()
+	v.addedItems = append(v.addedItems, a)
+	return err
+}
+
+// fetchUpdates returns how often each thing comes behind the mark, which moves on.
+func (v *listClient) fetchUpdates(ctx context.Context) (map[string]int, error) {
+	items := map[string]int{}
+	for more := true; more; {
+		var page struct {
+			Updates []struct {
+				Update struct {
+					Payload struct {
+						Set map[string]struct{ Text string }
+					}
+				}
+			}
+			Mark string
+			More bool
+		}
+		b, err := v.request(ctx, "_updates?after="+v.cursor, nil)
+		if err != nil {
+			return nil, err
+		}
+		if err := json.Unmarshal(b, &page); err != nil {
+			return nil, err
+		}
+		for _, u := range page.Updates {
+			for _, item := range u.Update.Payload.Set {
+				items[item.Text]++
+				v.seenItems[item.Text] = true
+			}
+		}
+		v.cursor, more = page.Mark, page.More
+	}
+	return items, nil
+}
+
+// stopAndReport ends the shopping as soon as two houses keep an entry again, and prints how soon after the fire the list
+// worked at the others. It fails if any page or entry did.
+func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime time.Time) error {
+	for sh.lastDurableAddNanos.Load() < fireTime.UnixNano() && time.Since(fireTime) < time.Minute && pause(ctx, addItemInterval) == nil {
+	}
+	sh.stopClients()
+	if err := sh.group.Wait(); err != nil {
+		return err
+	}
+	var loaded, acked, durable time.Duration
+	first := func(d *time.Duration, at time.Time) {
+		if *d == 0 || at.Sub(fireTime) < *d {
+			*d = at.Sub(fireTime)
+		}
+	}
+	for _, v := range sh.clients {
+		for _, a := range v.addedItems {
+			if a.requestedAt.After(fireTime) {
+				first(&loaded, a.loadedAt)
+				first(&acked, a.ackedAt)
+			}
+			if a.requestedAt.After(fireTime) && a.copies > 1 {
+				first(&durable, a.ackedAt)
+			}
+		}
+	}
+	if durable == 0 {
+		return errors.New("no entry of the list was kept in two houses after the fire")
+	}
+	s.printSeconds("fire_site_seen_elsewhere_after", loaded)
+	s.printSeconds("fire_site_first_entry_answered_after", acked)
+	s.printSeconds("fire_site_first_entry_in_two_houses_after", durable)
+	return nil
+}
+
+// verifyItems has each shopper go on with their mark at a box, and a new one read all there: what was answered is there once.
+// What the burnt house alone had was said to be on its way.
+func (sh *shoppingList) verifyItems(ctx context.Context, s *scenario, boxes ...*boxproc.Box) error {
+	itemCount := 0
+	for i, box := range boxes {
+		old := sh.clients[i]
+		old.box = box
+		fresh := &listClient{keeperSession: old.keeperSession, sitePath: old.sitePath, seenItems: map[string]bool{}}
+		_, catchUpErr := old.fetchUpdates(ctx)
+		items, err := fresh.fetchUpdates(ctx)
+		if err := errors.Join(catchUpErr, err); err != nil {
+			return err
+		}
+		for _, v := range sh.clients {
+			for _, a := range v.addedItems {
+				mayBeLost := a.copies < 2 && a.box != s.boxB && a.box != s.boxC
+				if n := items[a.text]; n > 1 || !mayBeLost && (n == 0 || !old.seenItems[a.text]) {
+					return fmt.Errorf("%s has %q %d times; %s has heard of it: %v", box.URL(), a.text, n, old.login, old.seenItems[a.text])
+				}
+			}
+		}
+		itemCount = len(items)
+	}
+	s.printCount("fire_site_entries_there_once", itemCount, "writes")
+	return nil
+}

@@ -1,0 +1,71 @@
+package fire
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
+)
+
+// RunSplitBrain is the story of two houses that give each other up: each goes on alone, until
+// they meet and a person picks the one that goes on for both. Nothing that either wrote
+// is lost.
+func RunSplitBrain(ctx context.Context, cfg Config) error {
+	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"each writes alone", (*scenario).writeWhilePartitioned},
+		scenarioPhase{"one takes over", (*scenario).takeOver}, scenarioPhase{"the other takes over, too", (*scenario).takeOverAtOtherHouse},
+		scenarioPhase{"one side is picked", (*scenario).resolveSplitBrain})
+}
+
+// takeOverAtOtherHouse has the other house do the same.
+func (s *scenario) takeOverAtOtherHouse(ctx context.Context) (err error) {
+	houseA, houseB, _, _ := scenarioHouses()
+	s.boxB.Kill()
+	if s.boxA, err = boxproc.Start(ctx, s.boxA.Config); err != nil {
+		return err
+	}
+	if err := s.declareHouseLost(ctx, s.boxA, houseB.houseName, houseA.keeperLogin); err != nil {
+		return err
+	}
+	if err := writeSmallFile(ctx, newDAVClient(s.boxA), s.isolatedLedger, "after the other takeover.txt", nil); err != nil {
+		return err
+	}
+	s.boxB, err = boxproc.Start(ctx, s.boxB.Config)
+	return err
+}
+
+// resolveSplitBrain waits until both boxes know of each other, and picks the side of one of them.
+func (s *scenario) resolveSplitBrain(ctx context.Context) error {
+	houseA, houseB, _, _ := scenarioHouses()
+	start := time.Now()
+	for _, box := range []*boxproc.Box{s.boxA, s.boxB} {
+		if err := s.waitForStatus(ctx, box, func(r status.Report) bool {
+			return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeSplitBrain })
+		}); err != nil {
+			return fmt.Errorf("the two sides have not met: %w", err)
+		}
+	}
+	s.printSeconds("both_met_after", time.Since(start))
+	start = time.Now()
+	if err := s.runCLI(ctx, s.boxA, password, nil, "takeover", "--keep", houseB.houseName, "--keeper", houseA.keeperLogin); err != nil {
+		return err
+	}
+	for _, box := range []*boxproc.Box{s.boxB, s.boxA} {
+		if err := s.waitUntilSafe(ctx, box, houseA.houseName, houseB.houseName); err != nil {
+			return err
+		}
+		if err := s.waitForStatus(ctx, box, hasNoPendingWrites); err != nil {
+			return err
+		}
+	}
+	s.printSeconds("both_safe_again_after", time.Since(start))
+	for _, box := range []*boxproc.Box{s.boxA, s.boxB} {
+		if err := errors.Join(s.verifyFiles(ctx, box, s.ledger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedLedger.allFiles())); err != nil {
+			return err
+		}
+	}
+	return s.verifyConflictCopies(ctx)
+}

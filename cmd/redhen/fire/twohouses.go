@@ -1,0 +1,167 @@
+package fire
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/cmd/redhen/boxproc"
+)
+
+// survivorWriteCount is how many files are written where one of two houses is left.
+const survivorWriteCount = 200
+
+// RunTwoHouses lets one of two houses burn: what is left is no majority of anything. People
+// log in at the other house, read all and write on; its keeper gives the lost house
+// up; a fresh box in a new house makes it safe again.
+func RunTwoHouses(ctx context.Context, cfg Config) error {
+	return runScenario(ctx, cfg, scenarioPhase{"two houses settle", (*scenario).setUpTwoHouses}, scenarioPhase{"one of them burns", (*scenario).destroyOneOfTwo},
+		scenarioPhase{"the other takes over", (*scenario).takeOver}, scenarioPhase{"a new neighbour joins", (*scenario).addNewHouse})
+}
+
+func (s *scenario) setUpTwoHouses(ctx context.Context) (err error) {
+	houseA, houseB, _, _ := scenarioHouses()
+	if s.boxA, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "a"); err != nil {
+		return err
+	}
+	if s.boxB, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "b"); err != nil {
+		return err
+	}
+	if err := s.runCLI(ctx, s.boxA, password, nil, "found", "--circle", "Two Friends", "--house", houseA.houseName, "--box", houseA.boxName, "--keeper", houseA.keeperLogin); err != nil {
+		return err
+	}
+	if err := s.pairBox(ctx, s.boxA, s.boxB, houseB); err != nil {
+		return err
+	}
+	if err := s.runCLI(ctx, s.boxA, password, nil, "account", "add", testUser); err != nil {
+		return err
+	}
+	if err := s.waitUntilSafe(ctx, s.boxA, houseA.houseName, houseB.houseName); err != nil {
+		return err
+	}
+	s.printSeconds("two_houses_ready", time.Since(s.startTime))
+	return nil
+}
+
+func (s *scenario) destroyOneOfTwo(ctx context.Context) error {
+	moment := 0.05 + 0.9*s.rng.Float64()
+	s.printMetric("two_moment", fmt.Sprintf("%.2f", moment), "of the upload")
+	up, err := s.startUpload(ctx, s.boxA)
+	if err != nil {
+		return err
+	}
+	defer up.stop()
+	if err := up.waitForProgress(ctx, moment); err != nil {
+		return err
+	}
+	s.boxA.Kill()
+	fireTime := time.Now()
+	up.stop()
+	if err := os.RemoveAll(s.boxA.StateDir); err != nil {
+		return err
+	}
+	s.boxA = nil
+	cookie, err := logIn(ctx, s.boxB)
+	if err == nil {
+		err = checkFilesPage(ctx, s.boxB, cookie)
+	}
+	if err != nil {
+		return fmt.Errorf("log in at the house that is left: %w", err)
+	}
+	s.printSeconds("two_logged_in_at_the_other_after", time.Since(fireTime))
+	client := newDAVClient(s.boxB)
+	if err := writeSmallFile(ctx, client, s.isolatedLedger, "first alone.txt", nil); err != nil {
+		return fmt.Errorf("first write at the house that is left: %w", err)
+	}
+	first := time.Since(fireTime)
+	s.printSeconds("two_first_write_answered_after", first)
+	if first > maxFirstWriteDelay {
+		return fmt.Errorf("the first write was answered after %v, want %v at most", first, maxFirstWriteDelay)
+	}
+	start := time.Now()
+	if err := s.verifyFiles(ctx, s.boxB, s.ledger.durableFiles()); err != nil {
+		return err
+	}
+	for i := range survivorWriteCount {
+		if err := writeSmallFile(ctx, client, s.isolatedLedger, fmt.Sprintf("alone %03d.txt", i), nil); err != nil {
+			return fmt.Errorf("write %d at the house that is left: %w", i, err)
+		}
+	}
+	s.printSeconds("two_read_all_and_wrote_200_in", time.Since(start))
+	durable, singleCopy := s.ledger.counts()
+	s.printCount("two_writes_kept_in_two_houses", durable, "writes")
+	s.printCount("two_writes_kept_in_the_burnt_house_alone", singleCopy, "writes")
+	return nil
+}
+
+// maxFirstWriteDelay is by when a write is answered after the other house went dark. It takes
+// four seconds to notice.
+const maxFirstWriteDelay = 10 * time.Second
+
+// takeOver has the keeper of what is left give the lost house up.
+func (s *scenario) takeOver(ctx context.Context) error {
+	houseA, houseB, _, _ := scenarioHouses()
+	start := time.Now()
+	if err := s.declareHouseLost(ctx, s.boxB, houseA.houseName, houseB.keeperLogin); err != nil {
+		return err
+	}
+	s.printSeconds("two_taken_over_after", time.Since(start))
+	if err := writeSmallFile(ctx, newDAVClient(s.boxB), s.isolatedLedger, "after the takeover.txt", nil); err != nil {
+		return err
+	}
+	if err := s.waitForStatus(ctx, s.boxB, hasNoPendingWrites); err != nil {
+		return err
+	}
+	s.printSeconds("two_all_decided_after", time.Since(start))
+	return nil
+}
+
+func hasNoPendingWrites(r status.Report) bool {
+	return !slices.ContainsFunc(r.Spaces, func(sp status.Space) bool { return sp.UnreplicatedWrites > 0 })
+}
+
+// addNewHouse has a fresh box join from a new house, under load.
+func (s *scenario) addNewHouse(ctx context.Context) (err error) {
+	_, houseB, houseC, _ := scenarioHouses()
+	start := time.Now()
+	writes := startWriteWorkload(ctx, s.boxB, s.isolatedLedger)
+	defer writes.stop()
+	if s.boxC, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "c"); err != nil {
+		return err
+	}
+	if err := s.pairBox(ctx, s.boxB, s.boxC, houseC); err != nil {
+		return err
+	}
+	if err := s.waitForCopies(ctx, s.boxB, houseB.houseName, houseC.houseName); err != nil {
+		return err
+	}
+	writes.stop()
+	if err := writes.report(s); err != nil {
+		return err
+	}
+	if err := s.waitUntilSafe(ctx, s.boxB, houseB.houseName, houseC.houseName); err != nil {
+		return err
+	}
+	s.printSeconds("two_safe_again_after", time.Since(start))
+	for _, box := range []*boxproc.Box{s.boxB, s.boxC} {
+		if err := errors.Join(s.verifyFiles(ctx, box, s.ledger.durableFiles()), s.verifyFiles(ctx, box, s.isolatedLedger.allFiles())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// declareHouseLost has a keeper give a house up, as soon as that house is seen to be dark.
+func (s *scenario) declareHouseLost(ctx context.Context, box *boxproc.Box, house, keeper string) error {
+	start := time.Now()
+	for {
+		err := s.runCLI(ctx, box, password, nil, "takeover", house, "--keeper", keeper)
+		if err == nil || time.Since(start) > pairingTimeout || pause(ctx, time.Second) != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"redhen/appliance/circle/giftcard"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/provision/seed"
+)
+
+// giftCardFile is the gift card that goes with a card for a box; zero where none is needed.
+type giftCardFile struct{ path, html, claimCode string }
+
+// newGiftCardFile makes the gift card of a box that joins by itself, and puts the hash of its code
+// into the seed. Without a file to write to it makes none where somebody has a code already.
+func newGiftCardFile(s *seed.Seed, file string) (p giftCardFile, err error) {
+	isGift := s.Ticket != "" && s.HouseName != "" && s.BoxName != ""
+	switch {
+	case !isGift && file != "":
+		return p, &usageError{errors.New("--card: only a box with a ticket, a house and a name is a gift")}
+	case !isGift, s.ClaimHash != "" && file == "":
+		return p, nil
+	case file == "":
+		file = "gift-card.html"
+	}
+	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
+		return p, &usageError{fmt.Errorf("%s is there already: name a file that is not, with --card", file)}
+	}
+	if s.HotspotPassword == "" {
+		s.HotspotPassword = seed.NewHotspotPassword()
+	}
+	code := seed.NewClaimCode()
+	s.ClaimHash = seed.HashClaimCode(code)
+	card := giftcard.Card{House: s.HouseName, Circle: s.CircleName, ClaimCode: code, HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword)}
+	if len(s.Wifi) > 0 {
+		card.WifiName = s.Wifi[0].SSID
+	}
+	page, err := giftcard.RenderHTML(card, i18n.English())
+	return giftCardFile{file, string(page), code}, err
+}
+
+// write writes the page, before the box's card is written: without its code nobody gets in.
+func (p giftCardFile) write() error {
+	if err := writeNewPrivateFile(p.path, p.html); err != nil {
+		return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift card could not be written: %v. Nothing else was changed. Name another file with --card.", err)}
+	}
+	return nil
+}
+
+// remove removes the page of a box that came to nothing.
+func (p giftCardFile) remove() {
+	if p.path != "" {
+		os.Remove(p.path)
+	}
+}
+
+func (p giftCardFile) userMessage() string {
+	if p.path == "" {
+		return ""
+	}
+	return fmt.Sprintf(" The gift card to print is %s; its code for whoever gets the box, %s, is the only one that counts.", p.path, p.claimCode)
+}

@@ -1,0 +1,44 @@
+//go:build !race || long
+
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"redhen/provision/seed"
+)
+
+// Who flashes a gift gets the card for it: its code is the one that the box knows, and the
+// ticket is not on it.
+func TestGiftCardFile_MatchesSeed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	s := seed.Seed{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket", Wifi: []seed.Wifi{{SSID: "Attic"}}}
+	p, err := newGiftCardFile(&s, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := p.write(); err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile("gift-card.html")
+	if err != nil || s.ClaimHash != seed.HashClaimCode(p.claimCode) || strings.Contains(string(page), "the ticket") {
+		t.Errorf("code %q, hash %q, %v: %s", p.claimCode, s.ClaimHash, err, page)
+	}
+	for _, want := range []string{p.claimCode, "A box for Oak Street", "Attic", string(s.HotspotPassword)} {
+		if want == "" || !strings.Contains(string(page), want) {
+			t.Errorf("the card lacks %q", want)
+		}
+	}
+	fresh := seed.Seed{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket"}
+	if _, err := newGiftCardFile(&fresh, ""); err == nil || fresh.ClaimHash != "" {
+		t.Errorf("another card took its place: %v", err)
+	}
+	if again, err := newGiftCardFile(&s, ""); err != nil || again != (giftCardFile{}) {
+		t.Errorf("settings that redhen gift made have a code: %+v, %v", again, err)
+	}
+	if _, err := newGiftCardFile(&seed.Seed{HouseName: "Oak Street"}, "card.html"); err == nil {
+		t.Error("a card for a box that is no gift")
+	}
+}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/api"
+)
+
+func (a *app) declareLostCommand() *cobra.Command {
+	var g api.DeclareLostRequest
+	cmd := &cobra.Command{
+		Use: "gone BOX", Short: "Say that a box is lost for good", Args: cobra.ExactArgs(1),
+		Annotations: stdinHelpAnnotation("a keeper's password"),
+		Long:        "Say that a box is lost for good. The circle then brings its copies to other houses.\nThat box may hold writes that nobody else has: what was answered \"kept in 1 house\" there is lost with it.\nWith --stolen it never comes back: what people had opened there ends, and the secrets that it knew are changed.\nThat is for wrong hands only. For a box that stays with its keeper there is redhen split, which blames nobody.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := requireFlags(cmd, "keeper"); err != nil {
+				return err
+			}
+			g.Box = args[0]
+			return a.declareLost(cmd.Context(), g)
+		},
+	}
+	addDeclareLostFlags(cmd, &g)
+	return cmd
+}
+
+func addDeclareLostFlags(cmd *cobra.Command, g *api.DeclareLostRequest) {
+	cmd.Flags().StringVar(&g.Keeper, "keeper", "", "login name of the keeper who says so")
+	cmd.Flags().StringVar(&g.Confirm, "confirm", "", "the name of the house where that box stands (else it is asked for)")
+	cmd.Flags().BoolVar(&g.Stolen, "stolen", false, "it was stolen, or somebody has it who should not: never let it in again")
+}
+
+func (a *app) replaceCommand() *cobra.Command {
+	var g api.DeclareLostRequest
+	cmd := &cobra.Command{
+		Use: "replace OLD NEW", Short: "Say that a box is lost, and which box takes its place", Args: cobra.ExactArgs(2),
+		Annotations: stdinHelpAnnotation("a keeper's password"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := requireFlags(cmd, "keeper"); err != nil {
+				return err
+			}
+			g.Box, g.Replacement = args[0], args[1]
+			return a.declareLost(cmd.Context(), g)
+		},
+	}
+	addDeclareLostFlags(cmd, &g)
+	return cmd
+}
+
+func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err error) {
+	g.Keeper = account.NormalizeLoginName(g.Keeper)
+	if g.Confirm, err = a.confirmLostBox(ctx, g); err != nil {
+		return err
+	}
+	if g.Password, err = a.readPassword("Password of " + g.Keeper); err != nil {
+		return err
+	}
+	result, err := a.apiClient().DeclareLost(ctx, g)
+	if err != nil {
+		return err
+	}
+	switch {
+	case result.SignaturesNeeded == 1:
+		return a.printDone("Noted. One more keeper has to say the same before it counts.")
+	case result.SignaturesNeeded > 1:
+		return a.printDone("Noted. %d more keepers have to say the same before it counts.", result.SignaturesNeeded)
+	case g.Stolen:
+		return a.printDone("%s is shut out of the circle for good. redhen status tells what whoever has it can do, and what is left to do.", g.Box)
+	case g.Replacement != "":
+		return a.printDone("%s is out of the circle, and %s takes its place. redhen status tells how far the copies are.", g.Box, g.Replacement)
+	}
+	return a.printDone("%s is out of the circle. redhen status tells how far the new copies are.", g.Box)
+}
+
+// confirmLostBox shows what is known and what may be lost, and returns the name of the
+// house that the person typed.
+func (a *app) confirmLostBox(ctx context.Context, g api.DeclareLostRequest) (string, error) {
+	preview, err := a.apiClient().PreviewLostBox(ctx, g.Box, g.Stolen)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprintf(a.stderr, "%s\n%s\n", preview.KnownMessage, preview.LossMessage)
+	if g.Confirm != "" {
+		return g.Confirm, nil
+	}
+	f, ok := a.stdin.(*os.File)
+	if !ok || !term.IsTerminal(int(f.Fd())) {
+		return "", &usageError{fmt.Errorf("--confirm NAME is needed: the name of the house where %s stands", g.Box)}
+	}
+	fmt.Fprintf(a.stderr, "If that is so, type the name of the house: ")
+	line, err := readLine(f)
+	if err != nil {
+		return "", fmt.Errorf("read the name: %w", err)
+	}
+	return line, nil
+}
+
+// readLine reads a line of at most 255 bytes, and nothing behind it.
+func readLine(f *os.File) (string, error) {
+	var line []byte
+	for b := make([]byte, 1); len(line) < 255; {
+		if _, err := f.Read(b); err != nil {
+			return "", err
+		}
+		if b[0] == '\n' {
+			break
+		}
+		line = append(line, b[0])
+	}
+	return strings.TrimSpace(string(line)), nil
+}

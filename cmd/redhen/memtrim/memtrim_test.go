@@ -1,0 +1,50 @@
+package memtrim
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Rule: memory goes back once, when the work is over; not during it, not while idle, and not again for what stays in use.
+func TestTrim_ReleasesMemoryAfterBurst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		steps := []struct{ allocatedMiB, heldMiB, liveMiB uint64 }{ // in MiB
+			{1, 25, 10}, {1, 14, 10}, {1, 19, 10}, // the start, and idle
+			{500, 90, 40}, {500, 90, 40}, {1, 90, 30}, {1, 31, 30}, // a burst of which much stays
+			{1, 12, 10}, {1, 28, 10}, // that has gone by itself; a password
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(steps))*pollInterval+time.Second)
+		defer cancel()
+		began, step := time.Now(), -1
+		var now heapStats
+		var got []int
+		trimLoop(ctx, func() heapStats {
+			if at := int(time.Since(began)/pollInterval) - 1; at > step {
+				step, now = at, heapStats{steps[at].heldMiB << 20, now.totalAllocBytes + steps[at].allocatedMiB<<20}
+			}
+			return now
+		}, func() { got, now.heldBytes = append(got, step), steps[step].liveMiB<<20 })
+		if want := []int{0, 5, 8}; !slices.Equal(got, want) {
+			t.Errorf("released at %v, want %v", got, want)
+		}
+	})
+}
+
+// Rule: what was in a pool goes, too.
+func TestReleaseMemory_FreesPooledMemory(t *testing.T) {
+	var pool sync.Pool
+	for range 8 {
+		pool.Put(new([8 << 20]byte))
+	}
+	before := readHeapStats()
+	releaseMemory()
+	if after := readHeapStats(); after.heldBytes > before.heldBytes/2 || before.totalAllocBytes < 64<<20 {
+		t.Errorf("%+v, then %+v", before, after)
+	}
+	runtime.KeepAlive(&pool)
+}

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/api"
+)
+
+func (a *app) mergeCommand() *cobra.Command {
+	var m api.MergeRequest
+	var agree, cancelMerge bool
+	var approve, reject string
+	cmd := &cobra.Command{
+		Use: "merge [TICKET]", Aliases: []string{"marry"}, Short: "Make one circle of two, without erasing anything",
+		Annotations: stdinHelpAnnotation("with --keeper, that keeper's password"),
+		Long: "Make one circle of two, without erasing anything. The circle that invites keeps its name.\n\n" +
+			"  there:  redhen invite box\n" +
+			"  here:   redhen merge TICKET                 tells what would happen, and changes nothing\n" +
+			"          redhen merge TICKET --keeper NAME   asks to join\n" +
+			"  there:  redhen merge --approve CIRCLE       when redhen merge shows the same words on both sides\n" +
+			"  here:   redhen merge --agree --keeper NAME  each further keeper, for their own boxes\n\n" +
+			"The rest goes by itself. Without anything, redhen merge tells how it stands.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			m.Ticket, m.Keeper = strings.Join(args, " "), account.NormalizeLoginName(m.Keeper)
+			switch {
+			case m.Ticket != "" && (agree || cancelMerge || approve+reject != ""):
+				return &usageError{errors.New("a ticket goes with --keeper alone")}
+			case m.Ticket != "":
+				return a.proposeMerge(ctx, m)
+			case agree:
+				if err := requireFlags(cmd, "keeper"); err != nil {
+					return err
+				}
+				return a.agreeToMerge(ctx, m)
+			case cancelMerge:
+				return a.printDoneIfOK(a.apiClient().CancelMerge(ctx), "This circle stays as it is.")
+			case approve != "":
+				return a.printDoneIfOK(a.apiClient().DecideApplicant(ctx, approve, true), "That circle comes as soon as all its keepers have agreed.")
+			case reject != "":
+				return a.printDoneIfOK(a.apiClient().DecideApplicant(ctx, reject, false), "That circle was refused. The ticket stays open for the right one.")
+			}
+			return a.printMergeStatus(ctx)
+		},
+	}
+	cmd.Flags().StringVar(&m.Keeper, "keeper", "", "login name of the keeper who gives their word")
+	cmd.Flags().BoolVar(&agree, "agree", false, "agree to what another keeper has asked for")
+	cmd.Flags().BoolVar(&cancelMerge, "off", false, "call it off")
+	cmd.Flags().StringVar(&approve, "approve", "", "let the waiting circle of this name or ID come")
+	cmd.Flags().StringVar(&reject, "reject", "", "refuse the waiting circle of this name or ID")
+	cmd.MarkFlagsMutuallyExclusive("agree", "off", "approve", "reject")
+	return cmd
+}
+
+func (a *app) printDoneIfOK(err error, text string) error {
+	if err != nil {
+		return err
+	}
+	return a.printDone("%s", text)
+}
+
+func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
+	preview, err := a.apiClient().PreviewMerge(ctx, m.Ticket)
+	if err != nil {
+		return err
+	}
+	if m.Keeper == "" {
+		return a.printResult(preview, func(w io.Writer) {
+			printMergePreview(w, preview)
+			fmt.Fprintln(w, "Nothing was changed. To ask to join, add --keeper NAME.")
+		})
+	}
+	return a.signMerge(ctx, preview, m, "You have asked to join. Compare the words that redhen merge shows here and there; then your friend says yes.")
+}
+
+func (a *app) agreeToMerge(ctx context.Context, m api.MergeRequest) error {
+	pending, err := a.apiClient().MergeStatus(ctx)
+	if err != nil || pending.Preview == nil {
+		return a.printDoneIfOK(err, "Nobody's word is waited for here. Nothing was changed.")
+	}
+	m.TargetCircle = pending.TargetCircle
+	return a.signMerge(ctx, *pending.Preview, m, "You have agreed for your boxes. redhen merge tells how it stands.")
+}
+
+func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m api.MergeRequest, doneMessage string) (err error) {
+	printMergePreview(a.stderr, preview)
+	if m.Password, err = a.readPassword("Password of " + m.Keeper); err != nil {
+		return err
+	}
+	return a.printDoneIfOK(a.apiClient().SignMerge(ctx, m), doneMessage)
+}
+
+func printMergePreview(w io.Writer, b circlemerge.PreviewText) {
+	fmt.Fprintf(w, "%s\n%s\n\n%s\n\nWhat cannot come along:\n%s\n\n", b.Heading, b.TargetCircle, strings.Join(slices.Concat(b.Effects, b.NameChanges), "\n"), strings.Join(b.NotTransferred, "\n"))
+}
+
+func (a *app) printMergeStatus(ctx context.Context) error {
+	m, err := a.apiClient().MergeStatus(ctx)
+	if err != nil {
+		return err
+	}
+	return a.printResult(m, func(w io.Writer) {
+		if len(m.Messages)+len(m.Applicants) == 0 {
+			fmt.Fprintln(w, "This circle has asked no other, and none asks to come. See redhen merge --help.")
+		}
+		for _, line := range m.Messages {
+			fmt.Fprintln(w, line)
+		}
+		if len(m.VerificationWords) > 0 {
+			fmt.Fprintf(w, "Both of you should see:\n\n    %s\n\n", formatVerificationWords(m.VerificationWords))
+		}
+		printMergeApplicants(w, m.Applicants)
+	})
+}
+
+func printMergeApplicants(w io.Writer, list []api.MergeApplicant) {
+	for _, s := range list {
+		fmt.Fprintf(w, "%s\nBoth of you should see:\n\n    %s\n\nIf so: redhen merge --approve %s\n", strings.Join(s.Messages, "\n"), formatVerificationWords(s.VerificationWords), s.Box)
+	}
+}

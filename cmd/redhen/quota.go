@@ -1,0 +1,57 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+)
+
+func (a *app) quotaCommand() *cobra.Command {
+	var login string
+	cmd := &cobra.Command{
+		Use: "room [GIGABYTES | all]", Short: "Show or set the room that this box gives to others", Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			quota, err := a.getOrSetQuota(cmd, login, args)
+			if err != nil {
+				return err
+			}
+			return a.printResult(quota, func(w io.Writer) { printQuota(w, quota) })
+		},
+	}
+	cmd.Flags().StringVar(&login, "for", "", "login name of the one person whose room is set")
+	return cmd
+}
+
+// getOrSetQuota sets the room where a figure is given.
+func (a *app) getOrSetQuota(cmd *cobra.Command, login string, args []string) (api.BoxQuota, error) {
+	switch {
+	case len(args) == 0 && login != "":
+		return api.BoxQuota{}, &usageError{errors.New("--for NAME needs a number of gigabytes, or “all”")}
+	case len(args) == 0:
+		return a.apiClient().Quota(cmd.Context())
+	case args[0] == "all":
+		return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login})
+	}
+	bytes, ok := circle.ParseGigabytes(args[0])
+	if !ok {
+		return api.BoxQuota{}, &usageError{fmt.Errorf("%q is no number of gigabytes, such as 500 or 0.5", args[0])}
+	}
+	return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login, Bytes: &bytes})
+}
+
+func printQuota(w io.Writer, quota api.BoxQuota) {
+	fmt.Fprintln(w, quota.Message)
+	for _, p := range quota.Users {
+		here := ""
+		if p.BoxLimitBytes != nil {
+			here = "; this box gives " + status.FormatBytes(*p.BoxLimitBytes)
+		}
+		fmt.Fprintf(w, "    %s (%s) %s%s\n", p.Name, p.Login, p.Message, here)
+	}
+}

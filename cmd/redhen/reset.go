@@ -1,0 +1,20 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/i18n"
+)
+
+func (a *app) resetCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "reset", Aliases: []string{"anew"}, Short: "Have a damaged box set aside what it has, and begin as a new one", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := a.apiClient().Reset(cmd.Context()); err != nil {
+				return err
+			}
+			tr := i18n.English()
+			return a.printDone("%s %s", tr.Translate("stuck.command.done", "dir", a.stateDir), tr.Translate("stuck.anew.then"))
+		},
+	}
+}

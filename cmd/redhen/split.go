@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/api"
+)
+
+func (a *app) splitCommand() *cobra.Command {
+	var p api.SplitRequest
+	var previewOnly, copyFirst, withdraw bool
+	cmd := &cobra.Command{
+		Use: "split BOX...", Aliases: []string{"part"}, Short: "Say that boxes go their own way, as friends", Args: cobra.MinimumNArgs(1),
+		Annotations: stdinHelpAnnotation("a keeper's password"),
+		Long: "Say that boxes go their own way. Nobody is blamed, and nothing is erased. All keepers who go say so, or the others do.\n" +
+			"The boxes are shut out at once, and the secrets that they knew are changed. They keep what they hold: see redhen refound.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := requireFlags(cmd, "keeper"); err != nil {
+				return err
+			}
+			p.Boxes, p.Keeper = args, account.NormalizeLoginName(p.Keeper)
+			switch ctx := cmd.Context(); {
+			case withdraw:
+				if err := a.apiClient().WithdrawSplit(ctx, p); err != nil {
+					return err
+				}
+				return a.printDone("Your word is taken back. All stay together.")
+			case copyFirst:
+				if err := a.apiClient().CopyBeforeSplit(ctx, p); err != nil {
+					return err
+				}
+				return a.printDone("Copies are being made. The same command with --look tells when both sides have everything.")
+			default:
+				return a.splitCircle(ctx, p, previewOnly)
+			}
+		},
+	}
+	cmd.Flags().StringVar(&p.Keeper, "keeper", "", "login name of the keeper who says so")
+	cmd.Flags().BoolVar(&previewOnly, "look", false, "only tell what it would mean")
+	cmd.Flags().BoolVar(&copyFirst, "copy", false, "only have everybody's files copied to both sides")
+	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "take the word back, while others have yet to give theirs")
+	cmd.Flags().BoolVar(&p.AllowOneSided, "anyway", false, "part even where somebody's files are on one side only")
+	cmd.MarkFlagsMutuallyExclusive("look", "copy", "withdraw", "anyway")
+	return cmd
+}
+
+func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly bool) error {
+	preview, err := a.apiClient().PreviewSplit(ctx, p)
+	if err != nil {
+		return err
+	}
+	previewText := fmt.Sprintf("Who goes: %s. Who stays: %s.\n%s\n%s", preview.LeavingMessage, preview.StayingMessage, strings.Join(preview.CopyMessages, "\n"), preview.SignersMessage)
+	if previewOnly {
+		return a.printDone("%s", previewText)
+	}
+	fmt.Fprintln(a.stderr, previewText)
+	if p.Password, err = a.readPassword("Password of " + p.Keeper); err != nil {
+		return err
+	}
+	result, err := a.apiClient().SignSplit(ctx, p)
+	switch {
+	case err != nil:
+		return err
+	case result.SignaturesNeeded == 1:
+		return a.printDone("Noted. One more keeper has to say the same before it counts.")
+	case result.SignaturesNeeded > 1:
+		return a.printDone("Noted. %d more keepers have to say the same before it counts.", result.SignaturesNeeded)
+	case !result.Completed:
+		return a.printDone("All have signed. It comes to pass by itself as soon as enough of the boxes that stay are in reach.")
+	}
+	return a.printDone("The circle and %s go separate ways. At a box that went, redhen refound begins a circle of its own.", preview.LeavingMessage)
+}
+
+func (a *app) refoundCommand() *cobra.Command {
+	var request api.RecreateCircleRequest
+	cmd := &cobra.Command{
+		Use: "refound NAME", Short: "Go on as a circle of your own, at a box that is out of one", Args: cobra.ExactArgs(1),
+		Annotations: stdinHelpAnnotation("the keeper's password"),
+		Long: "Go on as a circle of that name, at a box that has parted or was called stolen. Accounts, passwords and files go on;\n" +
+			"the public name and links stay with the others. Boxes that parted together with this one come along.",
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err := requireFlags(cmd, "keeper"); err != nil {
+				return err
+			}
+			request.Name, request.Keeper = args[0], account.NormalizeLoginName(request.Keeper)
+			if request.Password, err = a.readPassword("Password of " + request.Keeper); err != nil {
+				return err
+			}
+			got, err := a.apiClient().RecreateCircle(cmd.Context(), request)
+			switch {
+			case err != nil:
+				return err
+			case got.JoinsExisting:
+				return a.printDone("%s was begun already, for this box too. It starts again, and goes on there.", got.Circle)
+			}
+			return a.printDone("%s has begun, with all that was here.", got.Circle)
+		},
+	}
+	cmd.Flags().StringVar(&request.Keeper, "keeper", "", "login name of this box's keeper")
+	cmd.Flags().BoolVar(&request.ExcludeOtherBoxes, "alone", false, "without the boxes that parted together with this one")
+	return cmd
+}

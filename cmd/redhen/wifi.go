@@ -1,0 +1,45 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"os"
+
+	"redhen/appliance"
+	"redhen/board/usbwatch"
+	"redhen/board/wifi"
+	"redhen/board/wifi/hotspot"
+)
+
+// Where an image has what joins networks and opens one. What is not there is done without.
+const (
+	supplicantPath = "/usr/sbin/wpa_supplicant"
+	hostapdPath    = "/usr/sbin/hostapd"
+	dhcpClientPath = "/gokrazy/dhcp"
+	wifiRuntimeDir = "/run/redhen/wifi"
+)
+
+// newWifiConfig is what this machine has for Wi-Fi.
+func newWifiConfig(log *slog.Logger) *appliance.WifiConfig {
+	w := &appliance.WifiConfig{OpenRadio: func() (wifi.Radio, string, error) {
+		return wifi.OpenRadio(wifi.SupplicantConfig{Program: supplicantPath, Dir: wifiRuntimeDir}, log)
+	}}
+	w.WatchUSBSticks = func(ctx context.Context, onMount func(string)) error {
+		return usbwatch.Watch(ctx, usbwatch.Config{Root: os.DirFS("/"), OnMount: onMount, Mount: usbwatch.MountFAT(usbwatch.MountDir), MountDir: usbwatch.MountDir, Logger: log})
+	}
+	if fileExists(dhcpClientPath) {
+		w.NewDHCPClient = func(iface string) func(context.Context) error { return wifi.NewDHCPRunner(dhcpClientPath, iface, log) }
+	}
+	if fileExists(hostapdPath) {
+		w.NewHotspot = func(c hotspot.Config) wifi.Hotspot {
+			c.HostapdPath, c.ConfigDir = hostapdPath, wifiRuntimeDir
+			return hotspot.New(c)
+		}
+	}
+	return w
+}
+
+func fileExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

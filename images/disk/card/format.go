@@ -1,0 +1,326 @@
+package card
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf16"
+
+	"redhen/images/layout"
+)
+
+// The FAT32 that MakeFAT makes (Microsoft, FAT32 File System Specification 1.03).
+const (
+	clusterSize           = 2048 // so small that even 192 MiB are 65,525 clusters or more: fewer would be FAT16
+	reservedSectors       = 32   // sectors before the first table
+	rootCluster           = 2
+	endOfChain            = 0x0fffffff
+	dirEntrySize          = 32
+	attrDirectory         = 0x10
+	attrArchive           = 0x20
+	attrVolumeLabel       = 0x08
+	attrLongName          = 0x0f
+	longNameCharsPerEntry = 13 // of a long name, in each entry
+)
+
+// MakeFAT makes a FAT32 with the files, by name, and nothing else. The same files and
+// time make the same bytes; file after file lies in one piece. Names are as
+// fs.ValidPath wants them, and no two may differ by case alone.
+func MakeFAT(w io.WriterAt, x layout.Extent, files map[string][]byte, at time.Time) error {
+	m := &fatWriter{w: w, extent: x, modTime: at, allocTable: []uint32{0x0ffffff8, endOfChain}}
+	perTable := (x.Size/clusterSize + 2) * 4
+	m.tableSectors = (perTable + layout.SectorSize - 1) / layout.SectorSize
+	m.dataOffset = reservedSectors*layout.SectorSize + 2*m.tableSectors*layout.SectorSize
+	m.clusterCount = (x.Size - m.dataOffset) / clusterSize
+	if m.clusterCount < 65525 || m.clusterCount > 1<<22 {
+		return fmt.Errorf("make FAT: %d clusters", m.clusterCount)
+	}
+	root := &fileNode{name: "/"}
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := root.addFile(name, files[name]); err != nil {
+			return fmt.Errorf("make FAT: %w", err)
+		}
+	}
+	if err := m.writeDir(root, nil); err != nil {
+		return fmt.Errorf("make FAT: %w", err)
+	}
+	if err := errors.Join(m.writeAllocTables(), m.writeBootSectors()); err != nil {
+		return fmt.Errorf("make FAT: %w", err)
+	}
+	return nil
+}
+
+// fileNode is a folder or, without entries, a file.
+type fileNode struct {
+	name         string
+	shortName    [11]byte
+	content      []byte // of a file
+	isFile       bool
+	children     []*fileNode
+	firstCluster uint32 // the first; 0 for an empty file
+}
+
+func (d *fileNode) addFile(name string, content []byte) error {
+	if !fs.ValidPath(name) || name == "." || len(content) > MaxFileSize {
+		return fmt.Errorf("put %q of %d bytes: %w", name, len(content), fs.ErrInvalid)
+	}
+	head, rest, isNested := strings.Cut(name, "/")
+	i := slices.IndexFunc(d.children, func(e *fileNode) bool { return strings.EqualFold(e.name, head) })
+	if i < 0 {
+		d.children = append(d.children, &fileNode{name: head, shortName: d.uniqueShortName(head), isFile: !isNested})
+		i = len(d.children) - 1
+	}
+	e := d.children[i]
+	if e.name != head || e.isFile == isNested || !isNested && e.content != nil {
+		return fmt.Errorf("put %q beside %q: %w", name, e.name, fs.ErrExist)
+	}
+	if isNested {
+		return e.addFile(rest, content)
+	}
+	e.content = content
+	return nil
+}
+
+// uniqueShortName returns the name that old firmware sees: the name itself in capitals
+// where it is short enough, and else its beginning and a number.
+func (d *fileNode) uniqueShortName(name string) [11]byte {
+	base, ext := name, ""
+	if i := strings.LastIndexByte(name, '.'); i > 0 {
+		base, ext = name[:i], name[i+1:]
+	}
+	sanitize := func(s string, n int) (string, bool) {
+		p := strings.Map(func(r rune) rune {
+			if r < 0x80 && (r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || strings.ContainsRune("-_~", r)) {
+				return r
+			}
+			return -1
+		}, s)
+		return strings.ToUpper(p[:min(n, len(p))]), len(p) == len(s) && len(p) <= n
+	}
+	b, baseFits := sanitize(base, 8)
+	x, extFits := sanitize(ext, 3)
+	if s := padShortName(b, x); baseFits && extFits && !d.hasShortName(s) {
+		return s
+	}
+	for n := 1; ; n++ {
+		tail := fmt.Sprintf("~%d", n)
+		if s := padShortName(b[:min(len(b), 8-len(tail))]+tail, x); !d.hasShortName(s) {
+			return s
+		}
+	}
+}
+
+func padShortName(base, ext string) (s [11]byte) {
+	copy(s[:], fmt.Sprintf("%-8s%-3s", base, ext))
+	return s
+}
+
+func (d *fileNode) hasShortName(short [11]byte) bool {
+	return slices.ContainsFunc(d.children, func(e *fileNode) bool { return e.shortName == short })
+}
+
+// fitsShortName reports whether the short name says all.
+func (d *fileNode) fitsShortName() bool {
+	base, ext := strings.TrimRight(string(d.shortName[:8]), " "), strings.TrimRight(string(d.shortName[8:]), " ")
+	if ext != "" {
+		base += "." + ext
+	}
+	return base == d.name
+}
+
+// fatWriter writes one FAT.
+type fatWriter struct {
+	w            io.WriterAt
+	extent       layout.Extent
+	modTime      time.Time
+	allocTable   []uint32 // one number for each cluster handed out
+	tableSectors int64
+	dataOffset   int64 // where cluster 2 begins
+	clusterCount int64
+}
+
+// allocateChain hands out clusters in one piece for size bytes.
+func (m *fatWriter) allocateChain(size int) (first uint32, err error) {
+	n := (size + clusterSize - 1) / clusterSize
+	if int64(len(m.allocTable)+n) > m.clusterCount+2 {
+		return 0, errors.New("it is full")
+	}
+	if n == 0 {
+		return 0, nil
+	}
+	first = uint32(len(m.allocTable))
+	for i := range n - 1 {
+		m.allocTable = append(m.allocTable, first+uint32(i)+1)
+	}
+	m.allocTable = append(m.allocTable, endOfChain)
+	return first, nil
+}
+
+func (m *fatWriter) writeAtCluster(b []byte, cluster uint32) error {
+	_, err := m.w.WriteAt(b, m.extent.Start+m.dataOffset+int64(cluster-2)*clusterSize)
+	return err
+}
+
+// writeDir writes a folder and all below it; parent is nil for the root.
+func (m *fatWriter) writeDir(d, parent *fileNode) (err error) {
+	size := 2 * dirEntrySize
+	for _, e := range d.children {
+		size += dirEntrySize * (1 + len(e.longNameEntries()))
+	}
+	if d.firstCluster, err = m.allocateChain(size); err != nil {
+		return err
+	}
+	b := m.leadingDirEntries(d, parent)
+	for _, e := range d.children {
+		if e.isFile {
+			err = m.writeFile(e)
+		} else {
+			err = m.writeDir(e, d)
+		}
+		if err != nil {
+			return err
+		}
+		for _, l := range e.longNameEntries() {
+			b = append(b, l...)
+		}
+		attr := byte(attrDirectory)
+		if e.isFile {
+			attr = attrArchive
+		}
+		b = append(b, m.encodeDirEntry(e.shortName, attr, e.firstCluster, len(e.content))...)
+	}
+	paddedSize := (size + clusterSize - 1) / clusterSize * clusterSize
+	return m.writeAtCluster(append(b, make([]byte, paddedSize-len(b))...), d.firstCluster)
+}
+
+// leadingDirEntries is what a folder begins with: the label in the root, and elsewhere itself
+// and its parent, which is 0 where that is the root.
+func (m *fatWriter) leadingDirEntries(d, parent *fileNode) []byte {
+	if parent == nil {
+		return m.encodeDirEntry(padShortName(volumeLabel, ""), attrVolumeLabel, 0, 0)
+	}
+	up := parent.firstCluster
+	if up == rootCluster {
+		up = 0
+	}
+	return append(m.encodeDirEntry(padShortName(".", ""), attrDirectory, d.firstCluster, 0), m.encodeDirEntry(padShortName("..", ""), attrDirectory, up, 0)...)
+}
+
+func (m *fatWriter) writeFile(e *fileNode) (err error) {
+	if e.firstCluster, err = m.allocateChain(len(e.content)); err != nil || e.firstCluster == 0 {
+		return err
+	}
+	return m.writeAtCluster(e.content, e.firstCluster)
+}
+
+func (m *fatWriter) encodeDirEntry(short [11]byte, attr byte, cluster uint32, size int) []byte {
+	b := make([]byte, dirEntrySize)
+	copy(b, short[:])
+	b[11] = attr
+	date := uint16((m.modTime.Year()-1980)<<9 | int(m.modTime.Month())<<5 | m.modTime.Day())
+	clock := uint16(m.modTime.Hour()<<11 | m.modTime.Minute()<<5 | m.modTime.Second()/2)
+	put := binary.LittleEndian.PutUint16
+	put(b[14:], clock)
+	put(b[16:], date)
+	put(b[18:], date)
+	put(b[20:], uint16(cluster>>16))
+	put(b[22:], clock)
+	put(b[24:], date)
+	put(b[26:], uint16(cluster))
+	binary.LittleEndian.PutUint32(b[28:], uint32(size))
+	return b
+}
+
+// longNameEntries returns the entries of the long name, the last part first.
+func (d *fileNode) longNameEntries() (all [][]byte) {
+	if d.fitsShortName() {
+		return nil
+	}
+	var sum byte
+	for _, c := range d.shortName {
+		sum = sum>>1 | sum<<7
+		sum += c
+	}
+	u := append(utf16.Encode([]rune(d.name)), 0)
+	for len(u)%longNameCharsPerEntry != 0 {
+		u = append(u, 0xffff)
+	}
+	if full := len(u) - longNameCharsPerEntry; u[full] == 0 && (full == 0 || len(utf16.Encode([]rune(d.name))) == full) {
+		u = u[:full] // a name that fills its entries has no end mark
+	}
+	n := len(u) / longNameCharsPerEntry
+	for i := n; i >= 1; i-- {
+		b := make([]byte, dirEntrySize)
+		b[0], b[11], b[13] = byte(i), attrLongName, sum
+		if i == n {
+			b[0] |= 0x40
+		}
+		for j, c := range u[(i-1)*longNameCharsPerEntry : i*longNameCharsPerEntry] {
+			binary.LittleEndian.PutUint16(b[longNameCharOffset(j):], c)
+		}
+		all = append(all, b)
+	}
+	return all
+}
+
+// longNameCharOffset is where the j-th letter of a long name's part is in its entry.
+func longNameCharOffset(j int) int {
+	switch {
+	case j < 5:
+		return 1 + 2*j
+	case j < 11:
+		return 14 + 2*(j-5)
+	}
+	return 28 + 2*(j-11)
+}
+
+func (m *fatWriter) writeAllocTables() error {
+	b := make([]byte, m.tableSectors*layout.SectorSize)
+	for i, next := range m.allocTable {
+		binary.LittleEndian.PutUint32(b[4*i:], next)
+	}
+	for i := range int64(2) {
+		if _, err := m.w.WriteAt(b, m.extent.Start+(reservedSectors+i*m.tableSectors)*layout.SectorSize); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeBootSectors writes the boot sector and the summary of free room, and their copies.
+func (m *fatWriter) writeBootSectors() error {
+	put16, put32 := binary.LittleEndian.PutUint16, binary.LittleEndian.PutUint32
+	b := make([]byte, reservedSectors*layout.SectorSize)
+	copy(b, "\xeb\x58\x90redhen  ")
+	put16(b[11:], layout.SectorSize)
+	b[13] = clusterSize / layout.SectorSize
+	put16(b[14:], reservedSectors)
+	b[16], b[21] = 2, 0xf8 // tables, a disk
+	put16(b[24:], 63)
+	put16(b[26:], 255)
+	put32(b[28:], uint32(m.extent.Start/layout.SectorSize))
+	put32(b[32:], uint32(m.extent.Size/layout.SectorSize))
+	put32(b[36:], uint32(m.tableSectors))
+	put32(b[44:], rootCluster)
+	put16(b[48:], 1)
+	put16(b[50:], 6)
+	b[64], b[66] = 0x80, 0x29
+	put32(b[67:], uint32(m.modTime.Unix()))
+	copy(b[71:], fmt.Sprintf("%-11s%-8s", volumeLabel, "FAT32"))
+	put16(b[510:], 0xaa55)
+	s := b[layout.SectorSize:]
+	put32(s, 0x41615252)
+	put32(s[484:], 0x61417272)
+	put32(s[488:], 0xffffffff) // free clusters: not known; who adds a file later need not count
+	put32(s[492:], uint32(len(m.allocTable)))
+	put32(s[508:], 0xaa550000)
+	copy(b[6*layout.SectorSize:], b[:2*layout.SectorSize])
+	_, err := m.w.WriteAt(b, m.extent.Start)
+	return err
+}

@@ -1,0 +1,201 @@
+package datadisk
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"redhen/board/boardtest"
+	"redhen/images/disk/datapart"
+	"redhen/images/layout"
+	"redhen/provision/seed"
+	"redhen/provision/statedir"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// fakeDisk is a disk or a card: its bytes, and a folder for what its data partition has.
+type fakeDisk struct {
+	imagePath, dataDir string
+	partitionNumber    int
+}
+
+func newBlankDisk(t *testing.T, part int) (fakeDisk, *os.File) {
+	t.Helper()
+	f, err := os.Create(filepath.Join(t.TempDir(), "disk"))
+	must(t, err)
+	t.Cleanup(func() { f.Close() })
+	must(t, f.Truncate(layout.ImageSize))
+	return fakeDisk{f.Name(), t.TempDir(), part}, f
+}
+
+func newDataDisk(t *testing.T) fakeDisk {
+	t.Helper()
+	m, f := newBlankDisk(t, 1)
+	_, err := writePartitionTable(f)
+	must(t, err)
+	return m
+}
+
+func newSDCard(t *testing.T, booted bool) fakeDisk {
+	t.Helper()
+	m, f := newBlankDisk(t, layout.DataPartition)
+	must(t, layout.WritePartitionTable(f, layout.ARM64, layout.ImageSize))
+	if booted {
+		_, data := newBlankDisk(t, 0)
+		must(t, datapart.Format(data, layout.MinDataSize))
+		_, err := io.Copy(io.NewOffsetWriter(f, layout.DataStart), io.NewSectionReader(data, 0, 1<<20))
+		must(t, err)
+		writeStateFiles(t, m.dataDir, marchDate, statedir.KeyFile)
+	}
+	return m
+}
+
+var marchDate = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// writeStateFiles puts files into the state directory of a data partition.
+func writeStateFiles(t *testing.T, dir string, at time.Time, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		path := filepath.Join(dir, layout.DataDiskStateDir, name)
+		must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		must(t, os.WriteFile(path, []byte(name), 0o600))
+		must(t, os.Chtimes(path, at, at))
+	}
+}
+
+// withBoxState has a box of a circle keep its data there, until some day.
+func (m fakeDisk) withBoxState(t *testing.T, until time.Time) fakeDisk {
+	t.Helper()
+	writeStateFiles(t, m.dataDir, until, statedir.KeyFile, "shards/0000000000000001-1.db", "raftlog/00000001.seg")
+	return m
+}
+
+// newManagerWithDisks is a box with a fresh card, and these disks by the kernel's names.
+func newManagerWithDisks(t *testing.T, disks map[string]fakeDisk) *Manager {
+	t.Helper()
+	root, files := fstest.MapFS{"proc/self/mountinfo": {}}, map[string]string{}
+	b := &Manager{RootFS: root, DevDir: t.TempDir(), CardDataDir: t.TempDir(), WithMountedPartition: func(device string, inspect func(string)) error {
+		inspect(files[filepath.Base(device)])
+		return nil
+	}}
+	for name, m := range disks {
+		place, part := "devices/usb1/host0/block/"+name, fmt.Sprint(name, m.partitionNumber)
+		root["sys/block/"+name] = &fstest.MapFile{Data: []byte("../" + place), Mode: fs.ModeSymlink | 0o777}
+		boardtest.SetFile(root, "sys/"+place+"/size", "4000000\n")
+		boardtest.SetFile(root, "sys/"+place+"/"+part+"/partition", fmt.Sprintln(m.partitionNumber))
+		boardtest.SetFile(root, "sys/"+place+"/"+part+"/uevent", "PARTNAME="+layout.DataPartitionLabel+"\n")
+		must(t, os.Symlink(m.imagePath, filepath.Join(b.DevDir, name)))
+		files[part] = m.dataDir
+	}
+	return b
+}
+
+func TestAdoptableDisks_ListsOnlyDisksWithBoxData(t *testing.T) {
+	may := marchDate.AddDate(0, 2, 0)
+	moved := newSDCard(t, true).withBoxState(t, marchDate)
+	must(t, Assignment{PartitionID: newGUID(), MoveComplete: true}.Write(moved.dataDir))
+	b := newManagerWithDisks(t, map[string]fakeDisk{
+		"sda": newDataDisk(t).withBoxState(t, marchDate), "sdb": newSDCard(t, true).withBoxState(t, may),
+		"sdc": newSDCard(t, false), "sdd": newSDCard(t, true), "sde": moved, "sdf": newDataDisk(t),
+	})
+	got := map[string]time.Time{}
+	for _, d := range b.AdoptableDisks() {
+		got[d.Device] = d.LastUsed
+	}
+	if diff := cmp.Diff(map[string]time.Time{"/dev/sda": marchDate, "/dev/sdb": may}, got); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+	if _, err := b.AdoptDisk("/dev/sde"); !strings.Contains(refusalMessage(t, err), "no disk /dev/sde with the data of a box") {
+		t.Error(err)
+	}
+}
+
+// Rule: what was chosen is found again under any name, and no other is taken for it.
+func TestAdoptDisk_IsFoundOnAnotherBoard(t *testing.T) {
+	for kind, pair := range map[string][2]fakeDisk{"disks": {newDataDisk(t), newDataDisk(t)}, "cards": {newSDCard(t, true), newSDCard(t, true)}} {
+		other, chosen := pair[0].withBoxState(t, marchDate), pair[1].withBoxState(t, marchDate)
+		b := newManagerWithDisks(t, map[string]fakeDisk{"sda": other, "sdb": chosen})
+		_, err := b.AdoptDisk("/dev/sdb")
+		must(t, err)
+		o, _, err := ReadAssignment(b.CardDataDir)
+		if err != nil || !o.AdoptExisting || o.MoveComplete || len(b.AdoptableDisks()) > 0 {
+			t.Fatalf("%s: %+v, %v; still offered: %v", kind, o, err, b.AdoptableDisks())
+		}
+		for want, disks := range map[error]map[string]fakeDisk{
+			nil:              {"sdb": other, "vda": chosen},
+			ErrDiskNotFound:  {"sdb": other},
+			ErrDuplicateDisk: {"sda": chosen, "sdb": chosen},
+		} {
+			next := newManagerWithDisks(t, disks)
+			got, err := FindPartition(next.RootFS, next.DevDir, strings.ToLower(o.PartitionID))
+			if !errors.Is(err, want) || err == nil && filepath.Base(got) != fmt.Sprint("vda", chosen.partitionNumber) {
+				t.Errorf("%s: %q, %v, want %v", kind, got, err, want)
+			}
+		}
+	}
+}
+
+// Rule: the card stops counting only when it has no box, and the disk has one.
+func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
+	o := Assignment{PartitionID: newGUID(), DiskName: "the disk", AdoptExisting: true}
+	old, own := newDataDisk(t).withBoxState(t, marchDate).dataDir, newDataDisk(t).withBoxState(t, marchDate).dataDir
+	for what, c := range map[string]struct{ card, disk string }{"an empty disk": {t.TempDir(), t.TempDir()}, "a card in a circle": {own, old}} {
+		_, err := o.CompleteAdoption(c.card, c.disk)
+		if now, _, _ := ReadAssignment(c.card); err == nil || now.MoveComplete {
+			t.Errorf("%s: %+v, %v", what, now, err)
+		}
+	}
+	card := t.TempDir()
+	taken, err := o.CompleteAdoption(card, old)
+	if now, _, _ := ReadAssignment(card); err != nil || now != taken || now != (Assignment{PartitionID: o.PartitionID, DiskName: o.DiskName, MoveComplete: true}) {
+		t.Errorf("%+v, %v", now, err)
+	}
+	// The old card is back. It died before it had noted that its move was done.
+	writeStateFiles(t, old, marchDate, "chunks/new")
+	before := snapshotDir(t, old)
+	if err := CopyDir(filepath.Join(own, layout.DataDiskStateDir), filepath.Join(old, layout.DataDiskStateDir), func(int64) {}); err == nil || !cmp.Equal(before, snapshotDir(t, old)) {
+		t.Errorf("the old card moved over what came after it: %v", err)
+	}
+}
+
+func TestCompleteAdoption_KeepsWifiOfNewCard(t *testing.T) {
+	card, old := t.TempDir(), newDataDisk(t).withBoxState(t, marchDate).dataDir
+	writeStateFiles(t, card, marchDate, statedir.KeyFile)
+	settingsPath := func(dir string) seed.FileStore {
+		return seed.FileStore(filepath.Join(dir, layout.DataDiskStateDir, settingsFileName))
+	}
+	attic, barn := seed.Wifi{SSID: "Attic", Passphrase: "correct horse"}, seed.Wifi{SSID: "Barn"}
+	must(t, seed.Save(settingsPath(card), seed.Seed{HouseName: "New", Wifi: []seed.Wifi{attic}}))
+	must(t, seed.Save(settingsPath(old), seed.Seed{HouseName: "Mill", Wifi: []seed.Wifi{barn}}))
+	_, err := Assignment{PartitionID: newGUID(), AdoptExisting: true}.CompleteAdoption(card, old)
+	must(t, err)
+	if got, _ := seed.Load(settingsPath(old)); !got.Equal(seed.Seed{HouseName: "Mill", Wifi: []seed.Wifi{attic, barn}}) {
+		t.Errorf("got\n%s", seed.EncodeTOML(got))
+	}
+}
+
+// Rule: the disk of a box that is damaged is not taken for one without a box.
+func TestCheckHasBoxData_AcceptsDamagedBox(t *testing.T) {
+	for _, left := range []string{"shards/0000000000000001-1.db", statedir.MembersFile} {
+		disk := t.TempDir()
+		writeStateFiles(t, disk, marchDate, left)
+		if err := checkHasBoxData(disk); err != nil {
+			t.Errorf("with %s alone: %v", left, err)
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package datadisk
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/diskfs/go-diskfs/partition/gpt"
+
+	"redhen/images/disk/datapart"
+	"redhen/images/layout"
+)
+
+// partitionOffset is where the one partition begins, in bytes: whole MiB suit all disks.
+const partitionOffset = 1 << 20
+
+// FormatDisk erases a disk, gives it one partition with a file system, and returns the
+// partition's GUID. A disk that something else uses is refused by the kernel.
+func FormatDisk(device string) (partitionID string, err error) {
+	f, err := os.OpenFile(device, os.O_RDWR|syscall.O_EXCL, 0)
+	if err != nil {
+		return "", err
+	}
+	partitionID, err = writePartitionTable(f)
+	if err == nil {
+		err = rereadPartitionTable(f)
+	}
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return "", err
+	}
+	p, err := openFirstPartition(device)
+	if err != nil {
+		return "", err
+	}
+	defer p.Close()
+	size, err := p.Seek(0, 2)
+	if err != nil {
+		return "", err
+	}
+	if _, err := p.WriteAt(make([]byte, 1<<20), 0); err != nil { // fresh: what was here is nobody's any more
+		return "", err
+	}
+	return partitionID, datapart.Format(p, size)
+}
+
+// writePartitionTable writes a partition table with one partition, over the whole disk.
+func writePartitionTable(f *os.File) (partitionID string, err error) {
+	size, err := f.Seek(0, 2)
+	if err != nil {
+		return "", err
+	}
+	partitionID = newGUID()
+	end := uint64(size/layout.SectorSize) - 2048 // the spare table has room, and the end is at a MiB
+	t := &gpt.Table{GUID: newGUID(), LogicalSectorSize: layout.SectorSize, PhysicalSectorSize: layout.SectorSize, ProtectiveMBR: true, Partitions: []*gpt.Partition{{
+		Index: 1, Type: gpt.LinuxFilesystem, Name: layout.DataPartitionLabel, GUID: partitionID,
+		Start: partitionOffset / layout.SectorSize, End: end - 1, Size: (end - partitionOffset/layout.SectorSize) * layout.SectorSize,
+	}}}
+	if err := t.Write(f, size); err != nil {
+		return "", fmt.Errorf("partition table: %w", err)
+	}
+	return partitionID, nil
+}
+
+// rereadPartitionTable has the kernel look at the table (BLKRRPART, linux/fs.h).
+func rereadPartitionTable(f *os.File) error {
+	const ioctlRereadPartitions = 0x125f
+	for try := 0; ; try++ {
+		_, _, e := syscall.Syscall(syscall.SYS_IOCTL, f.Fd(), ioctlRereadPartitions, 0)
+		if e == 0 {
+			return nil
+		}
+		if e != syscall.EBUSY || try == 20 { // something looks at the disk for a moment
+			return fmt.Errorf("tell the kernel of the partition: %w", e)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// openFirstPartition opens the one partition, whose device is there a moment after the table.
+func openFirstPartition(device string) (*os.File, error) {
+	name := device + "1"
+	if last := device[len(device)-1]; last >= '0' && last <= '9' {
+		name = device + "p1"
+	}
+	for try := 0; ; try++ {
+		f, err := os.OpenFile(name, os.O_RDWR|syscall.O_EXCL, 0)
+		if !errors.Is(err, fs.ErrNotExist) || try == 100 {
+			return f, err
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// newGUID draws a GUID (RFC 9562, version 4).
+func newGUID() string {
+	var b [16]byte
+	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return strings.ToUpper(fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]))
+}

@@ -1,0 +1,147 @@
+package flash
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"time"
+
+	"redhen/images/disk/card"
+	"redhen/images/layout"
+	"redhen/images/update/slot"
+)
+
+// RunningSystem is a running box, as far as another card is made from its slot.
+type RunningSystem struct {
+	layout.ReleaseInfo
+	Slot       layout.Slot
+	BootFS     fs.FS  // its FAT
+	RootDevice string // device or file of the slot's root
+	TempDir    string // folder for the image while it is written; it is large
+}
+
+// NewRunningSystem is a running box by what its card says: boot is where the FAT is mounted.
+func NewRunningSystem(running layout.ReleaseInfo, s layout.Slot, boot, root, tempDir string) RunningSystem {
+	return RunningSystem{ReleaseInfo: running, Slot: s, BootFS: os.DirFS(boot), RootDevice: root, TempDir: tempDir}
+}
+
+// BuildImage makes an image of the slot that runs, as slot a. It has none of the box's
+// settings, secrets or data. The file is gone when it is closed.
+func (o RunningSystem) BuildImage(ctx context.Context) (*os.File, error) {
+	files, err := o.bootFiles()
+	if err != nil {
+		return nil, fmt.Errorf("image of this box: %w", err)
+	}
+	f, err := os.CreateTemp(o.TempDir, "redhen-image-")
+	if err != nil {
+		return nil, fmt.Errorf("image of this box: %w", err)
+	}
+	os.Remove(f.Name())
+	err = errors.Join(f.Truncate(layout.ImageSize), layout.WritePartitionTable(f, o.Board, layout.ImageSize))
+	if err == nil {
+		err = card.MakeFAT(f, layout.PartitionExtent(layout.BootPartition), files, time.Unix(int64(o.Number), 0).UTC())
+	}
+	if err == nil {
+		err = o.copyRootFS(ctx, io.NewOffsetWriter(f, layout.PartitionExtent(layout.SlotA.RootPartition()).Start))
+	}
+	if err != nil {
+		f.Close()
+		return nil, fmt.Errorf("image of this box: %w", err)
+	}
+	return f, nil
+}
+
+// Files of the FAT that every card has, whatever its slot: boot loader and firmware.
+var sharedBootFilePatterns = []string{"EFI/BOOT/*.EFI", "loader/loader.conf", "README.txt", "bootcode.bin", "start*.elf", "fixup*.dat"}
+
+// bootFiles are those of the new card's FAT.
+func (o RunningSystem) bootFiles() (map[string][]byte, error) {
+	all := map[string][]byte{}
+	for _, pattern := range sharedBootFilePatterns {
+		names, err := fs.Glob(o.BootFS, pattern)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			if all[name], err = o.readBootFile(name); err != nil {
+				return nil, err
+			}
+		}
+	}
+	from := o.Slot.KernelDir()
+	err := fs.WalkDir(o.BootFS, from, func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		b, err := o.readBootFile(name)
+		all[layout.SlotA.KernelDir()+strings.TrimPrefix(name, from)] = b
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return all, o.addBootConfig(all)
+}
+
+// addBootConfig adds the files that lead to slot a.
+func (o RunningSystem) addBootConfig(all map[string][]byte) error {
+	line, err := slot.ReadCmdline(o.BootFS, o.Slot)
+	if err != nil {
+		return err
+	}
+	name, entry := slot.EncodeBootEntry(layout.SlotA, o.Release, 1, layout.CmdlineWithSlot(line, layout.SlotA))
+	all[path.Join(layout.BootEntriesDir, name)] = entry
+	pi := path.Join(layout.SlotA.KernelDir(), layout.CmdlineTxt)
+	if b, ok := all[pi]; ok {
+		all[pi] = []byte(layout.CmdlineWithSlot(string(b), layout.SlotA) + "\n")
+		all[layout.CmdlineTxt] = all[pi]
+		all[layout.ConfigTxt] = slot.DefaultPiConfig(layout.SlotA)
+	}
+	return nil
+}
+
+func (o RunningSystem) readBootFile(name string) ([]byte, error) {
+	st, err := fs.Stat(o.BootFS, name)
+	if err != nil {
+		return nil, err
+	}
+	if st.Size() > card.MaxFileSize {
+		return nil, fmt.Errorf("%s has %d bytes", name, st.Size())
+	}
+	return fs.ReadFile(o.BootFS, name)
+}
+
+// copyRootFS copies the squashfs of the slot, and not what older ones left behind it.
+func (o RunningSystem) copyRootFS(ctx context.Context, to io.Writer) error {
+	in, err := os.Open(o.RootDevice)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	size, err := readSquashfsSize(in)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(to, &contextReader{ctx, io.NewSectionReader(in, 0, size)})
+	return err
+}
+
+// readSquashfsSize reads the size of a squashfs from its head, in whole KiB
+// (Documentation/filesystems/squashfs.rst; bytes_used).
+func readSquashfsSize(r io.ReaderAt) (int64, error) {
+	var head [96]byte
+	if _, err := r.ReadAt(head[:], 0); err != nil {
+		return 0, err
+	}
+	size := int64(binary.LittleEndian.Uint64(head[40:]))
+	if string(head[:4]) != "hsqs" || size < int64(len(head)) || size > layout.RootSize {
+		return 0, errors.New("the root of this box is no squashfs that fits a slot")
+	}
+	return (size + 4095) &^ 4095, nil // mksquashfs fills the last 4 KiB
+}

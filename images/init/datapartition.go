@@ -1,0 +1,137 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"redhen/images/disk/datapart"
+	"redhen/images/layout"
+)
+
+// prepareDataPartition has a file system on the data partition before gokrazy mounts it.
+func (s *bootState) prepareDataPartition() {
+	begin := time.Now()
+	formattedSize, err := s.formatDataIfFresh()
+	switch {
+	case err != nil:
+		s.recordFatal("The part of the card for data could not be made ready (%v). Nothing was erased. The card may be locked or worn out; try it again with another card.", err)
+	case formattedSize > 0:
+		log.Printf("made the data partition, %d MiB, in %v", formattedSize>>20, time.Since(begin).Round(time.Millisecond))
+	}
+}
+
+// formatDataIfFresh makes the file system of a fresh card and returns its size, 0 when there is one.
+func (s *bootState) formatDataIfFresh() (formattedSize int64, err error) {
+	names, err := layout.FindBootDisk(s.root)
+	if err != nil {
+		return 0, err
+	}
+	data, err := os.Open(names.Partition(layout.DataPartition))
+	if err != nil {
+		return 0, err
+	}
+	state, err := datapart.Inspect(data)
+	data.Close()
+	switch {
+	case err != nil:
+		return 0, err
+	case state == datapart.StateHasErrors:
+		s.recordFault(layout.Fault{Code: layout.FaultCardErrors})
+		return 0, nil
+	case state == datapart.StateUnrecognized:
+		return 0, fmt.Errorf("what is on it is damaged, or not redhen's")
+	case state == datapart.StateReady:
+		return 0, nil
+	}
+	size, err := growDataPartition(names.Disk)
+	if err != nil {
+		return 0, err
+	}
+	f, err := os.OpenFile(names.Partition(layout.DataPartition), os.O_RDWR, 0)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	return size, datapart.Format(f, size)
+}
+
+// growDataPartition has the data partition reach to the end of the disk, in the table and in the
+// kernel's mind.
+func growDataPartition(disk string) (int64, error) {
+	f, err := os.OpenFile(disk, os.O_RDWR, 0)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	size, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return 0, err
+	}
+	x, _, err := layout.GrowDataPartition(f, size)
+	if err != nil {
+		return 0, err
+	}
+	return x.Size, resizeKernelPartition(f, layout.DataPartition, x)
+}
+
+// resizeKernelPartition tells the kernel where a partition ends now (BLKPG, linux/blkpg.h).
+func resizeKernelPartition(disk *os.File, part int, x layout.Extent) error {
+	const (
+		ioctlBLKPG        = 0x1269
+		opResizePartition = 3
+	)
+	type blkpgPartition struct {
+		start, length int64
+		number        int32
+		names         [128]byte
+	}
+	type blkpgIoctlArg struct {
+		op, flags, size int32
+		data            unsafe.Pointer
+	}
+	p := blkpgPartition{start: x.Start, length: x.Size, number: int32(part)}
+	a := blkpgIoctlArg{op: opResizePartition, size: int32(unsafe.Sizeof(p)), data: unsafe.Pointer(&p)}
+	if _, _, e := syscall.Syscall(syscall.SYS_IOCTL, disk.Fd(), ioctlBLKPG, uintptr(unsafe.Pointer(&a))); e != 0 {
+		return fmt.Errorf("tell the kernel of the larger partition: %w", e)
+	}
+	return nil
+}
+
+// checkDataMount looks whether gokrazy could mount the data partition of this card for writing, and has it spared.
+func (s *bootState) checkDataMount() {
+	if len(s.fatalMessages) > 0 {
+		return
+	}
+	b, err := os.ReadFile("/proc/self/mounts")
+	if err != nil {
+		log.Print(err)
+	}
+	names, _ := layout.FindBootDisk(s.root) // prepareDataPartition has found it
+	if !isMountedWritable(string(b), names.Partition(layout.DataPartition), layout.DataDir) {
+		s.recordFatal("The part of the card for data cannot be written to. Nothing on it was changed. The card may be locked or worn out; what friends keep is safe, and a new card takes this one's place.")
+		return
+	}
+	if err := syscall.Mount("", layout.DataDir, "", syscall.MS_REMOUNT|lowWearMountFlags, ""); err != nil {
+		log.Printf("spare the card: %v", err)
+	}
+}
+
+// lowWearMountFlags has ext4 write no times of reading, and those of writing along with other changes or twice a day. Else its
+// journal notes every five seconds when the raft log was written, which takes half as much again as the log.
+const lowWearMountFlags = syscall.MS_NOATIME | 1<<25 // MS_LAZYTIME
+
+// isMountedWritable reports whether a table of mounts has a device writable at dir.
+func isMountedWritable(mounts, device, dir string) (ok bool) {
+	for line := range strings.Lines(mounts) {
+		if f := strings.Fields(line); len(f) > 3 && f[1] == dir {
+			ok = f[0] == device && strings.HasPrefix(f[3]+",", "rw,")
+		}
+	}
+	return ok
+}

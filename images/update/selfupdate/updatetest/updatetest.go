@@ -1,0 +1,87 @@
+// Package updatetest makes update files around any program, for tests of installed boxes.
+package updatetest
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"redhen/images/layout"
+	"redhen/images/update/bundle"
+	"redhen/images/update/selfupdate"
+	"redhen/provision/testtier"
+)
+
+// SigningKey signs the releases of tests.
+func SigningKey() ed25519.PrivateKey {
+	sum := sha256.Sum256([]byte("releases"))
+	return ed25519.NewKeyFromSeed(sum[:])
+}
+
+// NewStamp is that of the release of a number, which is called "0.NUMBER" and trusts Key.
+func NewStamp(number uint64) selfupdate.Stamp {
+	return selfupdate.Stamp{
+		ReleaseInfo: layout.ReleaseInfo{Board: layout.AMD64, Release: fmt.Sprint("0.", number), Number: number, Level: layout.FormatLevel},
+		TrustedKeys: []ed25519.PublicKey{SigningKey().Public().(ed25519.PublicKey)},
+	}
+}
+
+// StampedExecutable is code as the program of the release of a number.
+func StampedExecutable(t testing.TB, number uint64, code []byte) []byte {
+	t.Helper()
+	b, err := NewStamp(number).ApplyTo(code)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// BuildUpdate is the signed update file of the release of a number, whose root has a program.
+func BuildUpdate(t testing.TB, number uint64, stamped []byte) []byte {
+	t.Helper()
+	return BuildUpdateWithStamp(t, NewStamp(number), stamped)
+}
+
+// BuildUpdateWithStamp is Update for any stamp.
+func BuildUpdateWithStamp(t testing.TB, s selfupdate.Stamp, stamped []byte) []byte {
+	t.Helper()
+	h := bundle.Header{Board: s.Board, Release: s.Release, Number: s.Number, Level: s.Level, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "a", UEFISlotB: "b"}}
+	files := map[string][]byte{bundle.RootFileName: buildSquashfs(t, stamped), bundle.BootFilePrefix + layout.KernelFile: []byte("kernel")}
+	for name, b := range files {
+		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(b)), SHA256: sha256.Sum256(b)})
+	}
+	var file bytes.Buffer
+	err := bundle.Write(&file, h, SigningKey(), func(name string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files[name])), nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file.Bytes()
+}
+
+// buildSquashfs is a squashfs with nothing but a program.
+func buildSquashfs(t testing.TB, stamped []byte) []byte {
+	t.Helper()
+	testtier.RequireTool(t, "mksquashfs")
+	tree, packed := t.TempDir(), filepath.Join(t.TempDir(), "root")
+	path := filepath.Join(tree, selfupdate.ExePathInImage)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, stamped, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command("mksquashfs", tree, packed, "-no-xattrs", "-b", "256K", "-comp", "gzip", "-Xcompression-level", "1").CombinedOutput(); err != nil {
+		t.Fatalf("mksquashfs: %v\n%s", err, out)
+	}
+	b, err := os.ReadFile(packed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}

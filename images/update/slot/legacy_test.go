@@ -1,0 +1,114 @@
+package slot
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+
+	"redhen/images/layout"
+)
+
+// legacyUEFILoader does what the boxes of the first images do: their entries bear no generation in
+// their names. They take this release as an update, and so are part of the stories.
+type legacyUEFILoader struct{ *UEFILoader }
+
+var legacyEntryNameRegexp = regexp.MustCompile(`^redhen-[ab](\+\d(-\d)?)?\.conf$`)
+
+// knownEntries are the entries that they know.
+func (u legacyUEFILoader) knownEntries() (all bootEntries) {
+	list, err := u.readEntries()
+	for _, e := range list {
+		if legacyEntryNameRegexp.MatchString(e.stem + e.bootCounter + e.extension) {
+			all = append(all, e)
+		}
+	}
+	if err != nil {
+		panic(err)
+	}
+	return all
+}
+
+func (u legacyUEFILoader) runningEntry() (own bootEntry) {
+	for _, e := range u.knownEntries() {
+		if e.slot == u.running {
+			return e
+		}
+	}
+	return own
+}
+
+func (u legacyUEFILoader) OnTrial() (bool, error) { return u.runningEntry().bootCounter != "", nil }
+
+func (u legacyUEFILoader) DisableInactiveSlot() error {
+	for _, e := range u.knownEntries() {
+		if e.slot != u.running {
+			u.remove(e.path())
+		}
+	}
+	return nil
+}
+
+func (u legacyUEFILoader) ScheduleTrial(release, cmdline string) error {
+	u.DisableInactiveSlot()
+	e := newBootEntry(u.running.Other(), release, u.knownEntries().maxGeneration()+1, cmdline)
+	e.stem, e.bootCounter = "redhen-"+string(e.slot), "+3"
+	return u.create(e.path(), e.content)
+}
+
+func (u legacyUEFILoader) Confirm() error { return u.setBootCounter("") }
+
+func (u legacyUEFILoader) setBootCounter(count string) error {
+	e := u.runningEntry()
+	from := e.path()
+	e.bootCounter = count
+	return errors.Join(u.create(e.path(), e.content), u.remove(from))
+}
+
+func (u legacyUEFILoader) Restart() error {
+	if u.runningEntry().bootCounter != "" {
+		u.setBootCounter("+0-3")
+	}
+	return u.reboot("")
+}
+
+// legacyPiLoader is the same of a Raspberry Pi: it asks for tryboot.txt whenever that is there.
+type legacyPiLoader struct{ *PiLoader }
+
+func (p legacyPiLoader) DiscardFailedTrial() error { return nil }
+func (p legacyPiLoader) CheckTrialSupport() error  { return nil }
+
+func (p legacyPiLoader) ScheduleTrial(release, cmdline string) error {
+	return noWatchdogPiLoader(p).ScheduleTrial(release, cmdline)
+}
+
+func (p legacyPiLoader) Restart() error {
+	if _, err := fs.Stat(p, layout.TrybootTxt); err != nil {
+		return p.reboot("")
+	}
+	return p.reboot("0 tryboot")
+}
+
+// noWatchdogPiLoader starts no watchdog.
+type noWatchdogPiLoader struct{ *PiLoader }
+
+func (p noWatchdogPiLoader) ScheduleTrial(release, cmdline string) error {
+	if err := p.PiLoader.ScheduleTrial(release, cmdline); err != nil {
+		return err
+	}
+	b, err := fs.ReadFile(p, layout.TrybootTxt)
+	return errors.Join(err, p.create(layout.TrybootTxt, []byte(removeLines(string(b), watchdogConfigLines...))))
+}
+
+func removeLines(config string, lines ...string) string {
+	for _, line := range lines {
+		config = strings.Replace(config, line+"\n", "", 1)
+	}
+	return config
+}
+
+// legacyBootEntry is the entry of a card of the first images.
+func legacyBootEntry(cmdline string) (name, content string) {
+	return "redhen-a.conf", fmt.Sprintf("title redhen 0.1\nsort-key redhen\nversion 1\nlinux /redhen/a/vmlinuz\noptions %s\n", cmdline)
+}

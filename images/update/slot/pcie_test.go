@@ -1,0 +1,41 @@
+package slot
+
+import (
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"redhen/images/layout"
+)
+
+// Rule: a Pi 5 has its connector for NVMe disks on, by a new card or by an update, unless
+// people decided upon it. That holds when the release before wrote the trial's settings.
+func TestPiLoader_EnablesPCIeOnPi5(t *testing.T) {
+	const old, on = "os_prefix=redhen/a/\n", "[pi5]\ndtparam=pciex1=on\n[all]\n"
+	for _, c := range []struct {
+		chip, config string
+		want         int
+	}{
+		{"bcm2712", string(DefaultPiConfig(layout.SlotA)), 1},
+		{"bcm2711", string(DefaultPiConfig(layout.SlotA)), 1},
+		{"bcm2712", old, 1},
+		{"bcm2712", old + "dtparam=pciex1_gen=3\n#dtparam=nvme\n", 1},
+		{"bcm2712", old + "dtparam=pciex1=off\r\n", 0},
+		{"bcm2712", old + "dtparam=spi=on,nvme", 0},
+		{"bcm2711", old, 0},
+	} {
+		dir := t.TempDir()
+		writeFile(t, filepath.Join(dir, layout.ConfigTxt), c.config)
+		p := NewPiLoader(dir, layout.SlotB)
+		p.deviceTree = fstest.MapFS{"compatible": {Data: []byte("raspberrypi,x\x00brcm," + c.chip + "\x00")}}
+		if err := p.Confirm(); err != nil {
+			t.Fatal(err)
+		}
+		got, err := fs.ReadFile(p, layout.ConfigTxt)
+		if err != nil || strings.Count(string(got), on) != c.want || strings.Index(string(got), on) > 0 {
+			t.Errorf("%s: %q became %q, %v", c.chip, c.config, got, err)
+		}
+	}
+}

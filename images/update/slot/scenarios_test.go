@@ -1,0 +1,391 @@
+package slot
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"redhen/images/layout"
+)
+
+// firmwareModel is the model of a board's.
+type firmwareModel interface {
+	// boot does what the board does when it is switched on, or restarted with a command; false:
+	// it finds nothing to start. With cut it may lose its power on the way.
+	boot(command string, cut *rand.Rand) (bootedKernel, bool)
+}
+
+// bootedKernel is a kernel that a firmware started.
+type bootedKernel struct {
+	kernel, cmdline string
+	hasWatchdog     bool // the board restarts if it hangs
+}
+
+// powerCut is what ends all that a box does.
+type powerCut struct{}
+
+// fakeRelease is what a slot holds; its kernel says so.
+type fakeRelease struct {
+	Kind     string
+	Number   int
+	IsLegacy bool // its program is that of the first images
+}
+
+// The kinds of releases.
+const (
+	kindGood      = "good"
+	kindUnhealthy = "ill"     // it runs, and is never healthy
+	kindCrashes   = "crashes" // before it does anything; the kernel restarts the box
+	kindHangs     = "hangs"   // before it does anything
+	kindPartial   = "half"    // it is not written to its end
+)
+
+// scenario is the life of one box.
+type scenario struct {
+	partition        *fakeFAT
+	rng              *rand.Rand
+	board            layout.Board
+	model            firmwareModel
+	newLoader        func(*scenario, layout.Slot, fakeRelease) Loader
+	trialBeforeWrite bool // a mistake: a slot is tried before it is filled
+
+	rebootCommand     string // of the last restart
+	workingRelease    fakeRelease
+	trialNumber       int // number of the release that may start beside it
+	lastReleaseNumber int
+	runningSlot       layout.Slot
+}
+
+func (s *scenario) reboot(command string) error {
+	s.rebootCommand = command
+	return nil
+}
+
+// runUntilPowerCut does something for as long as there is power.
+func (s *scenario) runUntilPowerCut(do func() error) (cut bool, err error) {
+	defer func() {
+		s.partition.changesUntilCut = -1
+		if p := recover(); p == any(powerCut{}) {
+			cut, s.rebootCommand = true, ""
+		} else if p != nil {
+			panic(p)
+		}
+	}()
+	return false, do()
+}
+
+// writeSlot fills a slot.
+func (s *scenario) writeSlot(to layout.Slot, r fakeRelease) {
+	for name := range s.partition.contents {
+		if path.Dir(name) == to.KernelDir() {
+			s.partition.remove(name)
+		}
+	}
+	for _, kind := range []string{kindPartial, r.Kind} {
+		s.partition.replace(path.Join(to.KernelDir(), layout.KernelFile), fmt.Appendf(nil, "%s %d %t", kind, r.Number, r.IsLegacy))
+	}
+	s.partition.replace(path.Join(to.KernelDir(), deviceTreeFile), nil)
+}
+
+// install has the release that runs install another one.
+func (s *scenario) install(kind string, cuts bool) error {
+	s.lastReleaseNumber++
+	r, l, other := fakeRelease{Kind: kind, Number: s.lastReleaseNumber}, s.newLoader(s, s.runningSlot, s.workingRelease), s.runningSlot.Other()
+	if l.CheckTrialSupport() != nil {
+		return nil
+	}
+	s.trialNumber = r.Number
+	if cuts {
+		s.partition.changesUntilCut = s.rng.IntN(12)
+	}
+	fill := func() error { s.writeSlot(other, r); return nil }
+	try := func() error { return l.ScheduleTrial("1.0", layout.Cmdline(s.board, other, "tty1")) }
+	if s.trialBeforeWrite {
+		fill, try = try, fill
+	}
+	if _, err := s.runUntilPowerCut(func() error { return errors.Join(l.DisableInactiveSlot(), fill(), try(), l.Restart()) }); err != nil {
+		return err
+	}
+	if err := s.bootUntilServing(cuts); err != nil {
+		return err
+	}
+	if kind == kindGood && !cuts && s.workingRelease.Number != r.Number {
+		return fmt.Errorf("release %d does well, and did not start", r.Number)
+	}
+	return nil
+}
+
+// bootUntilServing switches the box on, until a release serves.
+func (s *scenario) bootUntilServing(cuts bool) error {
+	for range 40 {
+		var k bootedKernel
+		var found bool
+		var cut *rand.Rand
+		if cuts && s.rng.IntN(8) == 0 {
+			cut = s.rng
+		}
+		off, _ := s.runUntilPowerCut(func() error { k, found = s.model.boot(s.rebootCommand, cut); return nil })
+		if off {
+			continue
+		}
+		s.rebootCommand = ""
+		if !found {
+			return errors.New("the board finds nothing to start")
+		}
+		if serves, err := s.runRelease(k, cuts); serves || err != nil {
+			return err
+		}
+	}
+	return errors.New("the box restarts for ever")
+}
+
+// runRelease is what a release does once its kernel was started.
+func (s *scenario) runRelease(k bootedKernel, cuts bool) (serves bool, err error) {
+	var r fakeRelease
+	fmt.Sscan(string(s.partition.contents[k.kernel]), &r.Kind, &r.Number, &r.IsLegacy)
+	slot, _ := layout.SlotFromCmdline(k.cmdline)
+	switch {
+	case path.Dir(k.kernel) != slot.KernelDir():
+		return false, fmt.Errorf("%s was started with %q", k.kernel, k.cmdline)
+	case r.Number != s.workingRelease.Number && r.Number != s.trialNumber:
+		return false, fmt.Errorf("release %d was started though nobody asks for it", r.Number)
+	case r.Kind == kindPartial:
+		return false, errors.New("half a release was started")
+	case r.Kind == kindHangs && !k.hasWatchdog && s.board == layout.ARM64 && !s.workingRelease.IsLegacy:
+		return false, errors.New("the box hangs until somebody pulls its plug")
+	case r.Kind == kindHangs || r.Kind == kindCrashes:
+		return false, nil
+	}
+	l := s.newLoader(s, slot, r)
+	trial, err := l.OnTrial()
+	if err != nil || trial && cuts && s.rng.IntN(4) == 0 {
+		return false, err // a cut before it is healthy
+	}
+	if cuts {
+		s.partition.changesUntilCut = s.rng.IntN(8)
+	}
+	if r.Kind == kindUnhealthy {
+		if !trial {
+			return false, fmt.Errorf("release %d does not do well, and was taken for good", r.Number)
+		}
+		_, err := s.runUntilPowerCut(l.Restart)
+		return false, err
+	}
+	cut, err := s.runUntilPowerCut(map[bool]func() error{true: l.Confirm, false: l.DiscardFailedTrial}[trial])
+	if cut || err != nil {
+		return false, err
+	}
+	s.workingRelease, s.runningSlot, s.trialNumber = r, slot, 0
+	return true, nil
+}
+
+// play lives through some years.
+func (s *scenario) play() error {
+	if err := s.bootUntilServing(false); err != nil {
+		return err
+	}
+	for range 8 {
+		kind, cuts := []string{kindGood, kindGood, kindUnhealthy, kindCrashes, kindHangs}[s.rng.IntN(5)], s.rng.IntN(2) == 0
+		before, err := s.workingRelease, error(nil)
+		switch s.rng.IntN(6) {
+		case 0:
+			err = s.bootUntilServing(false) // after a cut
+		case 1:
+			if !s.workingRelease.IsLegacy {
+				err = errors.Join(s.newLoader(s, s.runningSlot, s.workingRelease).Restart(), s.bootUntilServing(false)) // for a data disk
+			}
+		default:
+			if err = s.install(kind, cuts); s.workingRelease.Number > before.Number {
+				before = s.workingRelease
+			}
+		}
+		if err == nil && s.workingRelease != before {
+			err = fmt.Errorf("release %d came after %d", s.workingRelease.Number, before.Number)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return s.install(kindGood, false)
+}
+
+// newScenario begins with a new card, or one of the first images.
+func newScenario(seed uint64, board layout.Board, legacy bool) *scenario {
+	rng := rand.New(rand.NewPCG(seed, 16))
+	s := &scenario{partition: &fakeFAT{map[string][]byte{}, rng, -1}, rng: rng, board: board, newLoader: loaderForRelease, runningSlot: layout.SlotA}
+	s.workingRelease = fakeRelease{Kind: kindGood, IsLegacy: legacy}
+	s.writeSlot(layout.SlotA, s.workingRelease)
+	line := layout.Cmdline(board, layout.SlotA, "tty1")
+	name, entry := EncodeBootEntry(layout.SlotA, "0.1", 1, line)
+	config := string(DefaultPiConfig(layout.SlotA))
+	if legacy {
+		old, content := legacyBootEntry(line)
+		name, entry, config = old, []byte(content), removeLines(config, watchdogConfigLines...)
+	}
+	for name, content := range map[string]string{
+		path.Join(layout.BootEntriesDir, name): string(entry), "loader/loader.conf": "timeout 0\neditor no\nauto-entries no\n",
+		layout.ConfigTxt: config, path.Join(layout.SlotA.KernelDir(), layout.CmdlineTxt): line + "\n",
+	} {
+		s.partition.contents[name] = []byte(content)
+	}
+	s.model = &piFirmwareModel{partition: s.partition}
+	if board == layout.AMD64 {
+		s.model = &systemdBootModel{partition: s.partition, afterV250: seed%4 == 0}
+	}
+	return s
+}
+
+// loaderForRelease is the code that a release brings.
+func loaderForRelease(s *scenario, at layout.Slot, r fakeRelease) Loader {
+	if s.board == layout.AMD64 {
+		u := &UEFILoader{s.partition, at, s.reboot}
+		if r.IsLegacy {
+			return legacyUEFILoader{u}
+		}
+		return u
+	}
+	p := &PiLoader{s.partition, at, s.reboot, s.model.(*piFirmwareModel).deviceTree()}
+	if r.IsLegacy {
+		return legacyPiLoader{p}
+	}
+	return p
+}
+
+// Rule: whatever releases a box gets, and whenever its power is cut, it comes back to one that
+// works, by itself, and the next good one starts.
+func TestScenarios_AlwaysRecoverToWorkingRelease(t *testing.T) {
+	for _, board := range layout.Boards() {
+		t.Run(string(board), func(t *testing.T) {
+			t.Parallel()
+			for seed := range uint64(1000) {
+				if err := newScenario(seed, board, seed%3 == 0).play(); err != nil {
+					t.Fatalf("story %d: %v", seed, err)
+				}
+			}
+		})
+	}
+}
+
+// A box of the first images that took another of them as its first update runs from slot b, and
+// its entry there begins before each of slot a. Once a person has chosen the new release, by the
+// menu that the space bar opens, it comes along, too.
+func TestScenarios_StuckLegacyBoxRecoversViaBootMenu(t *testing.T) {
+	for seed := range uint64(50) {
+		s := newScenario(4*seed+1, layout.AMD64, true)
+		first := s.newLoader
+		s.newLoader = func(s *scenario, at layout.Slot, r fakeRelease) Loader {
+			return first(s, at, fakeRelease{IsLegacy: r.Number < 2})
+		}
+		if err := errors.Join(s.bootUntilServing(false), s.install(kindGood, false)); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.install(kindGood, false); err == nil {
+			t.Fatal("it came by itself: this test is not needed")
+		}
+		s.trialNumber = s.lastReleaseNumber
+		s.model.(*systemdBootModel).oneShotEntry = "redhen-a*"
+		if err := errors.Join(s.bootUntilServing(false), s.bootUntilServing(false)); err != nil || s.workingRelease.Number != 2 {
+			t.Fatalf("story %d: release %d runs, %v", seed, s.workingRelease.Number, err)
+		}
+		if err := s.play(); err != nil {
+			t.Fatalf("story %d: %v", seed, err)
+		}
+	}
+}
+
+// The stories find each mistake that images once had, and some that are easily made.
+func TestScenarios_DetectInjectedBugs(t *testing.T) {
+	pi := func(wrap func(*PiLoader) Loader) func(*scenario) {
+		return func(s *scenario) {
+			s.newLoader = func(s *scenario, at layout.Slot, r fakeRelease) Loader {
+				return wrap(loaderForRelease(s, at, r).(*PiLoader))
+			}
+		}
+	}
+	for _, c := range []struct {
+		name, want string
+		board      layout.Board
+		injectBug  func(*scenario)
+	}{
+		{"no generation in the names of entries", "does well, and did not start", layout.AMD64, func(s *scenario) {
+			s.newLoader = func(s *scenario, at layout.Slot, r fakeRelease) Loader {
+				return legacyUEFILoader{loaderForRelease(s, at, r).(*UEFILoader)}
+			}
+		}},
+		{"a slot on trial asks for itself", "restarts for ever", layout.ARM64, pi(func(p *PiLoader) Loader { return legacyPiLoader{p} })},
+		{"tryboot.txt stays", "nobody asks for it", layout.ARM64, pi(func(p *PiLoader) Loader { return staleTrybootPiLoader{p} })},
+		{"no watchdog", "pulls its plug", layout.ARM64, pi(func(p *PiLoader) Loader { return noWatchdogPiLoader{p} })},
+		{"old firmware is not asked", "does well, and did not start", layout.ARM64, func(s *scenario) {
+			s.model.(*piFirmwareModel).lacksTryboot = true
+			s.newLoader = func(s *scenario, at layout.Slot, r fakeRelease) Loader {
+				p := loaderForRelease(s, at, r).(*PiLoader)
+				p.deviceTree = nil
+				return p
+			}
+		}},
+		{"config.txt is written in place", "finds nothing", layout.ARM64, pi(func(p *PiLoader) Loader { return nonAtomicPiLoader{p} })},
+		{"tried before it is filled", "half a release", layout.AMD64, func(s *scenario) { s.trialBeforeWrite = true }},
+	} {
+		found := ""
+		for seed := uint64(1); seed < 300 && !strings.Contains(found, c.want); seed++ {
+			s := newScenario(seed, c.board, false)
+			c.injectBug(s)
+			if err := s.play(); err != nil {
+				found = err.Error()
+			}
+		}
+		if !strings.Contains(found, c.want) {
+			t.Errorf("%s: found %q, want %q", c.name, found, c.want)
+		}
+	}
+}
+
+// staleTrybootPiLoader leaves tryboot.txt where it is.
+type staleTrybootPiLoader struct{ *PiLoader }
+
+func (staleTrybootPiLoader) DiscardFailedTrial() error { return nil }
+
+// nonAtomicPiLoader writes over the file that the firmware needs.
+type nonAtomicPiLoader struct{ *PiLoader }
+
+func (p nonAtomicPiLoader) Confirm() error {
+	b, err := p.configForSlot(p.running)
+	return errors.Join(err, p.create(layout.ConfigTxt, b), p.remove(layout.TrybootTxt))
+}
+
+// deviceTree is what the firmware tells the kernel.
+func (p *piFirmwareModel) deviceTree() fstest.MapFS {
+	built := []byte{0x60, 0x8a, 0xda, 0x6d} // 2021-04-29
+	if p.lacksTryboot {
+		built = []byte{0x5f, 0x50, 0xf8, 0x50} // 2020-09-03
+	}
+	return fstest.MapFS{"compatible": {Data: []byte("raspberrypi,4-model-b\x00brcm,bcm2711\x00")}, "chosen/bootloader/build-timestamp": {Data: built}}
+}
+
+// Rule: the model orders entries as systemd-boot 250.5 did in a virtual machine, where the menu
+// showed these names, the one that starts at its end.
+func TestSystemdBootModel_MatchesRealOrder(t *testing.T) {
+	want := []string{
+		"redhen-4-b+0-3", "redhen-9-a+0-3", "redhen-a", "redhen-a+3", "redhen-b", "redhen-1-a",
+		"redhen-2-b", "redhen-2-b+3", "redhen-3-a+2-1", "redhen-10-b", "redhen-10-b+1-2",
+	}
+	contents := map[string][]byte{
+		"redhen/k": nil, layout.BootEntriesDir + "/redhen-99-a.conf": []byte("title half\noptions x\n"), layout.BootEntriesDir + "/.redhen-99-b.conf": []byte("linux /redhen/k\n"),
+	}
+	for _, name := range want {
+		contents[layout.BootEntriesDir+"/"+name+".conf"] = []byte("sort-key redhen\nversion 1\noptions x\nlinux /redhen/k\n")
+	}
+	got := []string{}
+	for _, i := range (&systemdBootModel{partition: &fakeFAT{contents: contents}}).menuEntries() {
+		got = append(got, strings.TrimSuffix(i.id, ".conf"))
+	}
+	slices.Reverse(got)
+	if !slices.Equal(got, want) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}

@@ -1,0 +1,96 @@
+//go:build night
+
+package vmtest
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/images/layout"
+)
+
+// TestEthernet_AnyPortWorks starts a PC with two ports that was shut down years ago. Its cable comes late,
+// into the second port, and moves to the first; then both have one, and one goes.
+func TestEthernet_AnyPortWorks(t *testing.T) {
+	requireEmulator(t, layout.AMD64)
+	t.Parallel()
+	disk := newFlashedCard(t)
+	writeShutdownTime(t, disk, "2020-02-02T12:00:00Z")
+	netdev, viaNetwork := newSecondNetwork(t)
+	first := startMachine(t, Config{Board: layout.AMD64, Disk: disk, Dir: t.TempDir(), DirectBoot: true,
+		ExtraArgs: []string{"-netdev", netdev, "-device", "e1000,netdev=other,romfile="}})
+	second := viaNetwork(first)
+	mustRunMonitorCommands(t, first, "set_link net off", "set_link other off")
+	waitUntil(t, first, "the system is up", func() bool { return bootCount(first, layout.SlotA) == 1 })
+
+	mustRunMonitorCommands(t, first, "set_link other on")
+	waitForPage(t, second, "/", "Hello")
+	checkClock(t, second)
+
+	mustRunMonitorCommands(t, first, "set_link other off", "set_link net on")
+	waitForPage(t, first, "/", "Hello")
+	waitUntil(t, first, "the second port is given up", func() bool { return strings.Contains(first.ConsoleOutput(), "cable out port=eth1") })
+
+	mustRunMonitorCommands(t, first, "set_link other on")
+	waitForPage(t, second, "/", "Hello")
+	waitForPage(t, first, "/", "Hello")
+
+	mustRunMonitorCommands(t, first, "set_link net off")
+	waitUntil(t, first, "the first port is given up", func() bool { return strings.Contains(first.ConsoleOutput(), "cable out port=eth0") })
+	waitForPage(t, second, "/", "Hello")
+}
+
+// newSecondNetwork is a second network in QEMU's words, named other; pages returns a machine as it is reached there.
+func newSecondNetwork(t *testing.T) (netdev string, viaNetwork func(*Machine) *Machine) {
+	t.Helper()
+	port, err := freePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("user,id=other,net=10.0.3.0/24,restrict=on,hostfwd=tcp:127.0.0.1:%d-:80", port),
+		func(m *Machine) *Machine { return &Machine{Config: m.Config, httpPort: port, exited: m.exited} }
+}
+
+// mustRunMonitorCommands gives commands to a machine's monitor.
+func mustRunMonitorCommands(t *testing.T, m *Machine, commands ...string) {
+	t.Helper()
+	for _, c := range commands {
+		if output, err := m.RunMonitorCommand(c); err != nil || strings.Contains(output, "Error") {
+			t.Fatalf("%s: %v: %s", c, err, output)
+		}
+	}
+}
+
+// writeShutdownTime gives a fresh card a data partition with the note that gokrazy's ntp leaves when it is ended.
+func writeShutdownTime(t *testing.T, disk, when string) {
+	t.Helper()
+	data, x := t.TempDir(), layout.PartitionExtent(layout.DataPartition)
+	home := filepath.Join(data, "home/ntp")
+	if err := errors.Join(os.MkdirAll(home, 0o700), os.WriteFile(filepath.Join(home, "ntp-time-at-last-shutdown"), []byte(when), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command("mkfs.ext4", "-qF", "-d", data, "-E", fmt.Sprint("nodiscard,offset=", x.Start), disk, fmt.Sprint(x.Size>>10, "k")).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+}
+
+// checkClock checks that a machine goes by its clock chip, which shows the time of this computer.
+func checkClock(t *testing.T, m *Machine) {
+	t.Helper()
+	resp, err := (&http.Client{Timeout: defaultTimeout}).Get(m.URL() + "/healthz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close()
+	if shown, err := http.ParseTime(resp.Header.Get("Date")); err != nil || time.Since(shown).Abs() > time.Hour {
+		t.Errorf("its clock shows %v, %v", shown, err)
+	}
+}

@@ -1,0 +1,175 @@
+//go:build night
+
+package vmtest
+
+import (
+	"bytes"
+	"context"
+	draw "image"
+	"image/jpeg"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"redhen/images/layout"
+)
+
+// TestGift_NeedsOnlyToBePluggedIn: Anna, whose box is one of two, makes a gift on its page, and has
+// the box write it onto a stick. Clara plugs that in, and takes it over in a browser with what
+// stands on the paper. That box was never told the time.
+func TestGift_NeedsOnlyToBePluggedIn(t *testing.T) {
+	requireEmulator(t, layout.AMD64)
+	houses := newHouses(t, 3)
+	stick := newBlankCard(t)
+	mill := startInHouse(t, houses[0], newFlashedCard(t), usbArgs("", stick)...)
+	waitForPage(t, mill, "/", "Hello")
+	claimBox(t, mill)
+	anna := newUser(t, mill, "anna", testPassword).logIn()
+	anna.waitForPublicAddr(houses[0])
+	anna.addPeerProcess(houses[1])
+
+	code := anna.writeGiftToStick("Hill Farm", "clara")
+	runMonitorCommands(t, mill, "device_del reader")
+	// By the boot loader and the command line that the box wrote.
+	hill := startMachine(t, Config{Board: layout.AMD64, Disk: stick, Dir: t.TempDir(), House: houses[2], MemoryMiB: 512, ExtraArgs: unsetClockArgs})
+	waitForPage(t, hill, "/receive", "Hill Farm")
+	waitForClockSync(t, hill)
+	photo := newUser(t, hill, "clara", "seven warm eggs").claimGiftInBrowser(code)
+	if got := newUser(t, mill, "clara", "seven warm eggs").davRequest(http.MethodGet, "hens.jpg", nil); !bytes.Equal(got, photo) {
+		t.Errorf("the photo has %d bytes at Mill Lane, want %d", len(got), len(photo))
+	}
+}
+
+// TestGift_JoinsWhenCableArrivesLate: a gift that is switched on ten minutes before it gets its cable, and was
+// never told the time, joins by itself then.
+func TestGift_JoinsWhenCableArrivesLate(t *testing.T) {
+	requireEmulator(t, layout.AMD64)
+	t.Parallel() // it sleeps most of the time
+	anna := startHostCircle(t)
+	settings, code := anna.createGift("The Weir", "dora")
+	disk := newFlashedCard(t)
+	writeGiftSettings(t, disk, settings)
+	m := startMachine(t, Config{Board: layout.AMD64, Disk: disk, Dir: t.TempDir(), DirectBoot: true, PeerAddr: anna.p2pAddr, ExtraArgs: unsetClockArgs})
+	if err := m.SetCableUnplugged(true); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(10 * time.Minute)
+	if err := m.SetCableUnplugged(false); err != nil {
+		t.Fatal(err)
+	}
+	waitForPage(t, m, "/receive", "The Weir")
+	waitForClockSync(t, m)
+	dora := newUser(t, m, "dora", "eight cold eggs")
+	dora.claimGift("The Weir", code)
+	dora.davRequest(http.MethodPut, "hens.txt", []byte("what the hens said"))
+}
+
+// addPeerProcess has a box join from another house: a program there, without a machine.
+func (p *testUser) addPeerProcess(h *House) {
+	p.t.Helper()
+	program, dir := filepath.Join(rootTreePath(p.t, layout.AMD64), "user/redhen"), p.t.TempDir()
+	box := h.Command(context.WithoutCancel(p.t.Context()), program, "run", "--state", dir, "--http", "", "--with-parent")
+	in, err := box.StdinPipe()
+	if err == nil {
+		err = box.Start()
+	}
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.t.Cleanup(func() {
+		in.Close() // it ends with its input
+		box.Wait()
+	})
+	join := h.Command(p.t.Context(), program, "join", p.createInvite(), "--state", dir, "--house", "Oak Street", "--box", "oak", "--keeper", "ben")
+	waitUntil(p.t, p.machine, "the box at Oak Street runs", func() bool {
+		_, err := os.Stat(filepath.Join(dir, "redhen.sock"))
+		return err == nil
+	})
+	join.Stdin, join.Stderr = strings.NewReader("an oak and a robin\n"), p.t.Output()
+	if err := join.Start(); err != nil {
+		p.t.Fatal(err)
+	}
+	p.approveJoin(stepTimeout)
+	if err := join.Wait(); err != nil {
+		p.t.Fatalf("Oak Street does not join: %v", err)
+	}
+	p.waitForStatus("safe in two houses", stepTimeout, safeInHouses(2))
+}
+
+// writeGiftToStick makes a gift on the page, has the box write the stick in it, and returns the code on the paper.
+func (p *testUser) writeGiftToStick(house, to string) (code string) {
+	p.t.Helper()
+	page := p.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}})
+	at := regexp.MustCompile(`/invite/gift/[^/"]+/`).FindString(page)
+	onto := regexp.MustCompile(`<option value="(/dev/[^"]+)"`).FindStringSubmatch(page)
+	if at == "" || onto == nil {
+		p.t.Fatalf("no stick is offered: %.2000s", visibleText(page))
+	}
+	code = parseGiftCode(p.openPage(at + "card"))
+	p.submitForm(at+"bake", url.Values{"onto": {onto[1]}, "gone": {"yes"}})
+	begin := time.Now()
+	for page = ""; !strings.Contains(page, "is written for"); time.Sleep(2 * time.Second) {
+		if page = visibleText(p.openPage(strings.TrimSuffix(at, "/"))); time.Since(begin) > 2*stepTimeout {
+			p.t.Fatalf("the stick is not written: %.2000s", page)
+		}
+	}
+	p.t.Logf("the stick was written in %.0f s", time.Since(begin).Seconds())
+	return code
+}
+
+// claimGiftInBrowser takes the gift over at redhen.local, and uploads a first photo, which it returns.
+func (p *testUser) claimGiftInBrowser(code string) (photo []byte) {
+	p.t.Helper()
+	home, err := url.Parse(p.machine.URL())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	var b bytes.Buffer
+	if err := jpeg.Encode(&b, draw.NewGray(draw.Rect(0, 0, 640, 480)), nil); err != nil {
+		p.t.Fatal(err)
+	}
+	file := filepath.Join(p.t.TempDir(), "hens.jpg")
+	if err := os.WriteFile(file, b.Bytes(), 0o600); err != nil {
+		p.t.Fatal(err)
+	}
+	const goIn, files = `main a.button[href*="/arrive/"]`, `nav a[href="/files"]`
+	// No multicast leaves QEMU's network: that the box answers to its names is shown in cmd/redhen/e2e/homenet.
+	ctx := startBrowser(p.t, chromedp.Flag("host-resolver-rules", "MAP *.local "+home.Host))
+	if err := chromedp.Do(ctx); err != nil {
+		p.t.Fatal(err)
+	}
+	for _, step := range []struct {
+		what string
+		do   []chromedp.Action[chromedp.Void]
+	}{
+		{"opens redhen.local", []chromedp.Action[chromedp.Void]{chromedp.Navigate("http://redhen.local/"), chromedp.WaitVisible("main [name=code]")}},
+		{"takes the box over", []chromedp.Action[chromedp.Void]{
+			chromedp.SendKeys("main [name=code]", code), chromedp.SendKeys("main [name=password]", p.password),
+			chromedp.Click("main form .act button"), chromedp.WaitVisible(goIn),
+		}},
+		{"goes in", []chromedp.Action[chromedp.Void]{chromedp.Click(goIn), chromedp.WaitVisible(files)}},
+		{"uploads a photo", []chromedp.Action[chromedp.Void]{
+			chromedp.Click(files), chromedp.WaitReady("form.upload"),
+			chromedp.SetUploadFiles("form.upload input[type=file]", []string{file}, chromedp.NodeReady),
+		}},
+	} {
+		stepCtx, cancel := context.WithTimeout(ctx, 2*time.Minute) // the browser outlives it, and tells what it shows
+		defer cancel()
+		if err := chromedp.Do(stepCtx, step.do...); err != nil {
+			text, _ := chromedp.Run(ctx, chromedp.Evaluate[string]("location.href+' '+document.body.innerText"))
+			p.t.Fatalf("%s %s: %v\n%.2000s", p.login, step.what, err, text)
+		}
+	}
+	waitUntil(p.t, p.machine, "the photo is there", func() bool {
+		_, code := p.sendAPIRequest(http.MethodGet, "/dav/"+p.login+"/hens.jpg", nil)
+		return code == http.StatusOK
+	})
+	return b.Bytes()
+}

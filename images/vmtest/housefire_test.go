@@ -1,0 +1,234 @@
+//go:build night
+
+package vmtest
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/images/layout"
+)
+
+// newHouses makes houses that have nothing in common but the internet.
+func newHouses(t *testing.T, n int) (houses []*House) {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Fatal("houses are network namespaces, which need root")
+	}
+	for _, tool := range []string{"ip", "rclone", "chromium"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			t.Fatalf("%s is not installed: make setup", tool)
+		}
+	}
+	all, err := NewInternet()
+	t.Cleanup(all.Close)
+	if err != nil {
+		t.Fatalf("this kernel gives no network namespaces: %v", err)
+	}
+	for range n {
+		h, err := all.AddHouse()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(h.Close)
+		houses = append(houses, h)
+	}
+	return houses
+}
+
+// startInHouse plugs a box in at a house.
+func startInHouse(t *testing.T, h *House, disk string, extra ...string) *Machine {
+	t.Helper()
+	return startMachine(t, Config{
+		Board: layout.AMD64, Disk: disk, Dir: t.TempDir(), House: h, MemoryMiB: 512,
+		DirectBoot: true, ExtraCmdline: layout.PromoteAfterArg(2 * time.Second), ExtraArgs: extra,
+	})
+}
+
+// newBlankCard is an empty card.
+func newBlankCard(t *testing.T) string {
+	t.Helper()
+	disk := filepath.Join(t.TempDir(), "card")
+	if err := os.WriteFile(disk, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Truncate(disk, cardSize); err != nil {
+		t.Fatal(err)
+	}
+	return disk
+}
+
+// TestCircle_SetUpAndRecoverFromHouseFire is the day of three friends. Anna claims a box, and has it bake the card
+// of a friend's: Ben's box joins by itself when he plugs it in. Clara's is paired by the
+// code on Anna's screen. Anna fills hers; her house burns; she logs in at Ben's, has all,
+// and goes on. A new box takes the place of the old one, and the circle is whole.
+func TestCircle_SetUpAndRecoverFromHouseFire(t *testing.T) {
+	requireEmulator(t, layout.AMD64)
+	houses := newHouses(t, 3)
+	mill, oak, weir := houses[0], houses[1], houses[2]
+
+	gift, annasCard := newBlankCard(t), newFlashedCard(t)
+	millBox := startInHouse(t, mill, annasCard, "-drive", "file="+gift+",format=raw,if=none,id=reader,cache=unsafe", "-device", "virtio-blk-pci,drive=reader,addr=0x1e")
+	waitForPage(t, millBox, "/", "Hello")
+	claimBox(t, millBox)
+	anna := newUser(t, millBox, "anna", testPassword).logIn()
+	anna.waitForPublicAddr(mill)
+	code := anna.writeGiftCardViaAPI(gift)
+	if _, err := millBox.RunMonitorCommand("drive_del reader"); err != nil { // the card is taken out of the box
+		t.Fatal(err)
+	}
+
+	oakBox := startInHouse(t, oak, gift)
+	anna.approveJoin(stepTimeout)
+	ben := newUser(t, oakBox, "ben", "an oak and a robin")
+	ben.claimGiftAndLogIn(code)
+	anna.waitForStatus("safe in two houses", stepTimeout, safeInHouses(2))
+
+	weirBox := startInHouse(t, weir, newFlashedCard(t))
+	waitForPage(t, weirBox, "/", "Hello")
+	clara := newUser(t, weirBox, "clara", "seven warm eggs")
+	clara.submitJoinForm(anna.createInvite(), "The Weir", "weir")
+	anna.approveJoin(stepTimeout)
+	anna.waitForStatus("safe in three houses", stepTimeout, safeInHouses(3))
+
+	files := generateFiles(t, 40)
+	runRclone(t, millBox, "copy", files, ":webdav:photos")
+	anna.waitForStatus("all of it is safe", stepTimeout, safeInHouses(3))
+	millBox.CutPower()
+	if err := os.Remove(annasCard); err != nil {
+		t.Fatal(err)
+	}
+	t.Log("Mill Lane has burned down")
+
+	newUser(t, oakBox, "anna", testPassword).logIn()
+	runRclone(t, oakBox, "check", "--download", files, ":webdav:photos")
+	putFile(t, oakBox, "after the fire.txt", "we are all well")
+	rebuiltBox := startInHouse(t, mill, newFlashedCard(t))
+	waitForPage(t, rebuiltBox, "/", "Hello")
+	ben.logIn()
+	back := newUser(t, rebuiltBox, "anna", testPassword)
+	back.submitJoinForm(ben.createInvite(), "Mill Lane, rebuilt", "mill2")
+	ben.approveJoin(stepTimeout)
+	ben.replaceLostBox("mill", "Mill Lane", "mill2")
+	clara.logIn().replaceLostBox("mill", "Mill Lane", "mill2") // of three keepers two say so
+	ben.waitForStatus("the circle is whole", 2*stepTimeout, safeInHouses(3))
+	back.waitForLogin()
+	runRclone(t, rebuiltBox, "check", "--download", files, ":webdav:photos")
+	checkFile(t, rebuiltBox, "after the fire.txt", "we are all well")
+}
+
+// waitForPublicAddr waits until the box knows its public address, as a gift must name it.
+func (p *testUser) waitForPublicAddr(h *House) {
+	p.t.Helper()
+	var box struct{ Addresses []netip.AddrPort }
+	for deadline := time.Now().Add(stepTimeout); !slices.Contains(box.Addresses, netip.AddrPortFrom(h.PublicAddr, p2pPort)); time.Sleep(2 * time.Second) {
+		p.callAPI(http.MethodGet, "/v1/box", nil, &box)
+		if time.Now().After(deadline) {
+			p.t.Fatalf("the box does not know its address %s: %v", h.PublicAddr, box.Addresses)
+		}
+	}
+}
+
+// writeGiftCardViaAPI has the box write the card of a gift, and returns the code of the gift card.
+func (p *testUser) writeGiftCardViaAPI(card string) string {
+	p.t.Helper()
+	begin := time.Now()
+	var g struct{ Written, Code string }
+	order := map[string]any{"house": "Oak Street", "box": "oak", "keeper": "ben", "onto": "/dev/vdb", "any-disk": true}
+	p.callAPI(http.MethodPost, "/v1/gifts", order, &g)
+	if g.Written == "" || !bootPartitionContains(p.t, card, "Oak Street") {
+		p.t.Fatalf("baked %q, and the card names its house: %t", g.Written, bootPartitionContains(p.t, card, "Oak Street"))
+	}
+	p.t.Logf("the box baked a card in %.0f s", time.Since(begin).Seconds())
+	return g.Code
+}
+
+// claimGiftAndLogIn makes a person the keeper of the gift.
+func (p *testUser) claimGiftAndLogIn(code string) {
+	p.t.Helper()
+	waitForPage(p.t, p.machine, "/receive", "Oak Street")
+	p.submitForm("/receive", url.Values{"code": {code}, "person": {"Ben"}, "login": {p.login}, "password": {p.password}})
+	p.logIn()
+}
+
+// submitJoinForm fills in the form to which the code of a friend leads.
+func (p *testUser) submitJoinForm(link, house, box string) {
+	p.t.Helper()
+	if !strings.HasPrefix(link, "http://redhen.local/p#") {
+		p.t.Fatalf("the code says %q", link)
+	}
+	p.submitForm("/join", url.Values{"ticket": {link}, "house": {house}, "box": {box}, "person": {p.login}, "login": {p.login}, "password": {p.password}})
+}
+
+// waitForLogin waits until the person's files are in reach at a box that has just joined.
+func (p *testUser) waitForLogin() {
+	p.t.Helper()
+	for deadline := time.Now().Add(stepTimeout); ; time.Sleep(2 * time.Second) {
+		if _, err := p.fetchPage(http.MethodPost, "/login", strings.NewReader(url.Values{"login": {p.login}, "password": {p.password}}.Encode())); err == nil {
+			return
+		} else if time.Now().After(deadline) {
+			p.t.Fatalf("%s cannot log in: %v", p.login, err)
+		}
+	}
+}
+
+// replaceLostBox says that one box takes the place of another that is gone with its house, and
+// says so again where the page asks for that.
+func (p *testUser) replaceLostBox(lost, house, replacement string) {
+	p.t.Helper()
+	form := url.Values{"box": {lost}, "confirm": {house}, "replacement": {replacement}, "password": {p.password}}
+	pageContent, sent := "", false
+	for deadline := time.Now().Add(stepTimeout); time.Now().Before(deadline); time.Sleep(2 * time.Second) {
+		pageContent = visibleText(p.openPage("/circle/gone?box=" + lost))
+		switch offered := strings.Contains(pageContent, replacement); {
+		case !offered && sent: // it came to pass after all
+			return
+		case offered:
+			page, err := p.fetchPage(http.MethodPost, "/circle/gone", strings.NewReader(form.Encode()))
+			if err == nil {
+				return
+			}
+			pageContent, sent = visibleText(page), true
+			p.t.Logf("%s is told: %v: %.300s", p.login, err, pageContent)
+		}
+	}
+	p.t.Fatalf("%s cannot say that %s takes the place of %s: %.2000s", p.login, replacement, lost, pageContent)
+}
+
+// generateFiles makes a folder of files that all differ.
+func generateFiles(t *testing.T, n int) string {
+	t.Helper()
+	dir := t.TempDir()
+	for i := range n {
+		b := []byte(strings.Repeat(fmt.Sprintf("picture %d of the hens\n", i), 2000*(i%10)+100))
+		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("hen %02d.txt", i)), b, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// runRclone works on Anna's files at a box.
+func runRclone(t *testing.T, m *Machine, args ...string) {
+	t.Helper()
+	secret, err := exec.Command("rclone", "obscure", testPassword).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	begin := time.Now()
+	cmd := exec.CommandContext(t.Context(), "rclone", append([]string{"--config", "/dev/null", "--webdav-url", m.URL() + "/dav/anna", "--webdav-user", "anna",
+		"--webdav-pass", strings.TrimSpace(string(secret)), "--webdav-vendor", "other", "--transfers", "2", "--checkers", "2"}, args...)...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("rclone %s: %v\n%s", args[0], err, out)
+	}
+	t.Logf("rclone %s took %.0f s", args[0], time.Since(begin).Seconds())
+}

@@ -1,0 +1,266 @@
+//go:build e2e
+
+package vmtest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
+
+	"redhen/provision/qr"
+)
+
+// testUser is somebody with a browser at the pages of a box.
+type testUser struct {
+	t               *testing.T
+	machine         *Machine
+	login, password string
+	client          *http.Client
+}
+
+// newUser puts a person in front of the pages of a box.
+func newUser(t *testing.T, m *Machine, login, password string) *testUser {
+	t.Helper()
+	jar, err := cookiejar.New(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &testUser{t, m, login, password, &http.Client{Jar: jar, Timeout: defaultTimeout}}
+}
+
+// submitForm fills in the form at path, and returns the page that this leads to.
+func (p *testUser) submitForm(path string, form url.Values) string {
+	p.t.Helper()
+	page, err := p.fetchPage(http.MethodPost, path, strings.NewReader(form.Encode()))
+	if err != nil {
+		p.t.Fatalf("%s sends %s: %v\n%.2000s", p.login, path, err, visibleText(page))
+	}
+	return page
+}
+
+// visibleText is what a person reads on a page.
+func visibleText(page string) string {
+	text := regexp.MustCompile(`(?s)<head>.*</head>|<svg.*?</svg>|<[^>]*>`).ReplaceAllString(page, " ")
+	return strings.Join(strings.Fields(text), " ")
+}
+
+// openPage opens a page.
+func (p *testUser) openPage(path string) string {
+	p.t.Helper()
+	page, err := p.fetchPage(http.MethodGet, path, nil)
+	if err != nil {
+		p.t.Fatalf("%s opens %s: %v\n%.2000s", p.login, path, err, page)
+	}
+	return page
+}
+
+func (p *testUser) fetchPage(method, path string, body io.Reader) (string, error) {
+	req, err := http.NewRequestWithContext(p.t.Context(), method, p.machine.URL()+path, body)
+	if err != nil {
+		return "", err
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	req.Header.Set("Origin", p.machine.URL())
+	resp, err := p.client.Do(req)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	if err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s", resp.Status)
+	}
+	return string(page), err
+}
+
+// logIn logs in at the box, and sees the first page.
+func (p *testUser) logIn() *testUser {
+	p.t.Helper()
+	if page := p.submitForm("/login", url.Values{"login": {p.login}, "password": {p.password}}); !strings.Contains(page, "Is everything safe?") {
+		p.t.Fatalf("%s logs in:\n%.2000s", p.login, page)
+	}
+	return p
+}
+
+// approveJoin says yes to the box that waits, once there is one.
+func (p *testUser) approveJoin(timeout time.Duration) {
+	p.t.Helper()
+	which := regexp.MustCompile(`name="which" value="([^"]+)"`)
+	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Second) {
+		if m := which.FindStringSubmatch(p.openPage("/invite/box")); m != nil {
+			p.submitForm("/invite/box/answer", url.Values{"which": {m[1]}, "say": {"yes"}})
+			return
+		}
+		if time.Now().After(deadline) {
+			p.t.Fatalf("no box asked to join within %v", timeout)
+		}
+	}
+}
+
+// callAPI sends a request of the keeper's door, by name and password.
+func (p *testUser) callAPI(method, path string, in, out any) {
+	p.t.Helper()
+	text, code := p.sendAPIRequest(method, path, in)
+	if code != http.StatusOK {
+		p.t.Fatalf("%s %s: %d %s", method, path, code, text)
+	}
+	if err := json.Unmarshal([]byte(text), out); err != nil {
+		p.t.Fatalf("%s %s: %s: %v", method, path, text, err)
+	}
+}
+
+func (p *testUser) sendAPIRequest(method, path string, in any) (text string, code int) {
+	p.t.Helper()
+	body, err := json.Marshal(in)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	req, err := http.NewRequestWithContext(p.t.Context(), method, p.machine.URL()+path, bytes.NewReader(body))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	req.SetBasicAuth(p.login, p.password)
+	resp, err := (&http.Client{Timeout: 15 * time.Minute}).Do(req)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(resp.Body)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return string(b), resp.StatusCode
+}
+
+// statusReport is the part of a box's status that these tests look at.
+type statusReport struct {
+	Safe     string `json:"safe"`
+	Sentence string `json:"sentence"`
+	Faults   []struct {
+		Code     string `json:"code"`
+		Severity string `json:"weight"`
+	} `json:"faults"`
+	Houses []struct {
+		Name string `json:"name"`
+	} `json:"houses"`
+	Spaces []struct {
+		Name        string   `json:"name"`
+		Houses      []string `json:"houses"`
+		Possible    int      `json:"possible"`
+		Copies      int      `json:"copies"`
+		Voters      int      `json:"deciders"`
+		Waiting     int      `json:"waiting"`
+		Partitioned bool     `json:"apart"`
+		Known       bool     `json:"known"`
+	} `json:"spaces"`
+}
+
+// waitForStatus waits until the status of the box is as wanted, and says how long that took.
+func (p *testUser) waitForStatus(what string, timeout time.Duration, cond func(statusReport) bool) {
+	p.t.Helper()
+	begin := time.Now()
+	for {
+		var r statusReport
+		p.callAPI(http.MethodGet, "/v1/status", nil, &r)
+		if cond(r) {
+			p.t.Logf("%s after %.0f s", what, time.Since(begin).Seconds())
+			return
+		}
+		if time.Since(begin) > timeout {
+			p.t.Fatalf("not within %v: %s: %s %+v", timeout, what, r.Sentence, r.Faults)
+		}
+		time.Sleep(2 * time.Second)
+	}
+}
+
+// safeInHouses says that everything is safe, in so many houses. On a busy computer the clocks of
+// machines go apart (Clock), and their boxes say so: that alone is no matter here.
+func safeInHouses(houses int) func(statusReport) bool {
+	return func(r statusReport) bool {
+		for _, s := range r.Spaces {
+			if !s.Known || len(s.Houses) < s.Possible || s.Waiting > 0 || s.Partitioned {
+				return false
+			}
+		}
+		for _, f := range r.Faults {
+			if f.Code != "clock-wrong" && f.Severity != "note" {
+				return false
+			}
+		}
+		return len(r.Spaces) > 0 && len(r.Houses) == houses
+	}
+}
+
+// startBrowser starts one, for as long as the test lasts.
+func startBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) context.Context {
+	t.Helper()
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(t.TempDir()))
+	ctx, cancel := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(options, more...)...)
+	t.Cleanup(cancel)
+	ctx, cancel = chromedp.NewContext(ctx)
+	t.Cleanup(cancel)
+	ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// scanQRCode is what the QR code on a page says, read from a picture of the screen.
+func (p *testUser) scanQRCode(path string) string {
+	p.t.Helper()
+	ctx := startBrowser(p.t)
+	home, err := url.Parse(p.machine.URL())
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	for _, c := range p.client.Jar.Cookies(home) {
+		if _, err := chromedp.Call(ctx, network.SetCookie, network.SetCookieParams{Name: c.Name, Value: c.Value, URL: p.machine.URL()}); err != nil {
+			p.t.Fatal("chromium:", err)
+		}
+	}
+	err = chromedp.Do(ctx, chromedp.EmulateViewport(390, 844, chromedp.EmulateScale(2)), chromedp.Navigate(p.machine.URL()+path), chromedp.ScrollIntoView("figure.qr"))
+	if err != nil {
+		p.t.Fatalf("chromium opens %s: %v", path, err)
+	}
+	png, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())
+	if err != nil {
+		p.t.Fatal("chromium:", err)
+	}
+	text, err := qr.Decode(bytes.NewReader(png))
+	if err != nil {
+		p.t.Fatalf("read the code on %s: %v", path, err)
+	}
+	return text
+}
+
+// createInvite makes an invite on the page, and returns what its code says.
+func (p *testUser) createInvite() string {
+	p.t.Helper()
+	resp, err := p.client.Do(p.newPostRequest("/invite/box"))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	resp.Body.Close()
+	return p.scanQRCode(resp.Request.URL.Path)
+}
+
+func (p *testUser) newPostRequest(path string) *http.Request {
+	p.t.Helper()
+	req, err := http.NewRequestWithContext(p.t.Context(), http.MethodPost, p.machine.URL()+path, nil)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	req.Header.Set("Origin", p.machine.URL())
+	return req
+}

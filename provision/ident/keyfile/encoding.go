@@ -1,0 +1,69 @@
+package keyfile
+
+import (
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"iter"
+
+	"redhen/provision/ident"
+)
+
+const maxKeyFileSize = 4 << 10 // bytes
+
+// Encode returns a key file: PKCS #8 in PEM, as openssl reads it.
+func Encode(key ident.Key) []byte {
+	der, err := x509.MarshalPKCS8PrivateKey(ed25519.NewKeyFromSeed(key.Seed()))
+	if err != nil {
+		panic(err) // it fails for kinds of keys that it does not know
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+}
+
+// Decode reads a key file.
+func Decode(file []byte) (ident.Key, error) {
+	block, _ := pem.Decode(file)
+	if block == nil {
+		return ident.Key{}, errors.New("not a PEM file")
+	}
+	k, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	if err != nil {
+		return ident.Key{}, err
+	}
+	private, ok := k.(ed25519.PrivateKey)
+	if !ok {
+		return ident.Key{}, fmt.Errorf("a %T, want Ed25519", k)
+	}
+	return ident.KeyFromSeed(private.Seed())
+}
+
+// Where the letters stand in a key file that give the seed, and one byte before it. The rest is the same in all.
+const (
+	seedOffset     = len("-----BEGIN PRIVATE KEY-----\n") + 20
+	seedBase64Len  = 44
+	base64Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+)
+
+// repairCandidates yields the keys that a file may have held, if one letter of the seed at most is wrong: some 2,800,
+// that of the letters as they stand first.
+func repairCandidates(file []byte) iter.Seq[ident.Key] {
+	return func(yield func(ident.Key) bool) {
+		for i := -1; i < seedBase64Len*len(base64Alphabet); i++ {
+			var text [seedBase64Len]byte
+			copy(text[:], file[min(seedOffset, len(file)):])
+			if i >= 0 {
+				text[i/len(base64Alphabet)] = base64Alphabet[i%len(base64Alphabet)]
+			}
+			b, err := base64.StdEncoding.AppendDecode(nil, text[:])
+			if err != nil || len(b) != 1+ed25519.SeedSize {
+				continue
+			}
+			if key, err := ident.KeyFromSeed(b[1:]); err == nil && !yield(key) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,485 @@
+package p2p
+
+import (
+	"context"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/event"
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/rendezvous"
+)
+
+// The last rung: while no member can be reached from outside, or an invite is out,
+// strangers of the public DHT tell where boxes are, and up to two of them pass the
+// first words. No link ever stands on a stranger: a connection through one counts as
+// none, but for pairing, and for punching a way that needs nobody.
+const (
+	dhtStartupGrace       = 20 * time.Second // for a member that could be reached from outside last time
+	dhtActivePollInterval = time.Second      // while strangers are needed
+	dhtIdlePollInterval   = 10 * time.Second // while they are not
+	dhtRetryDelay         = time.Minute      // after strangers did not answer
+	minLookupInterval     = time.Second / 4  // for a box that has told nothing: it may be about to, as after a power cut in both houses
+	maxLookupInterval     = time.Minute      // for the same box
+	reannounceInterval    = time.Hour        // strangers forget
+	maxPublicRelays       = 2
+	publicRelayRotation   = time.Minute // at least, and twice that at most
+	maxLookupAddrs        = 8
+)
+
+// dhtFallback is the state of the last rung. Guarded by Host.mu.
+type dhtFallback struct {
+	enabled        bool
+	client         *rendezvous.DHTClient           // nil = not in use
+	publicRelays   map[peer.ID]publicRelay         // strangers that relay to us
+	lookups        map[ident.BoxID]dhtLookup       // where strangers say that boxes are
+	observedAddrs  map[network.Conn]netip.AddrPort // our address, as lent relays see it
+	pairingTargets map[ident.BoxID]bool            // boxes to find that are no members: whom we pair with
+
+	dhtUnreachable bool // the last time that strangers were asked, none answered
+
+	announcedAddrs []ma.Multiaddr // what strangers know of us
+	announcedAt    time.Time
+
+	wake chan struct{} // capacity 1
+}
+
+type publicRelay struct {
+	addrs    []ma.Multiaddr
+	rotateAt time.Time
+}
+
+type dhtLookup struct {
+	addrs        []ma.Multiaddr
+	nextLookup   time.Time // to ask again
+	emptyLookups int       // times in a row that nobody knew
+}
+
+func newDHTFallback(enabled bool) dhtFallback {
+	return dhtFallback{
+		enabled: enabled, publicRelays: map[peer.ID]publicRelay{}, lookups: map[ident.BoxID]dhtLookup{}, observedAddrs: map[network.Conn]netip.AddrPort{},
+		pairingTargets: map[ident.BoxID]bool{}, wake: make(chan struct{}, 1),
+	}
+}
+
+// SetDHTFallback switches the help of strangers on or off.
+func (h *Host) SetDHTFallback(enabled bool) {
+	h.mu.Lock()
+	h.dhtFallback.enabled = enabled
+	h.mu.Unlock()
+	trySignal(h.dhtFallback.wake)
+}
+
+// DHTFallbackStatus says whether the help of strangers is allowed, and whether it is in use.
+func (h *Host) DHTFallbackStatus() (enabled, inUse bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.dhtFallback.enabled, h.dhtFallback.client != nil
+}
+
+// IsOffline reports whether nobody on the internet answered when strangers were asked last,
+// and there is no link either.
+func (h *Host) IsOffline() bool {
+	linked := slices.ContainsFunc(h.Links(), func(l Link) bool { return l.State != LinkDown })
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.dhtFallback.dhtUnreachable && !linked
+}
+
+// runDHTFallback uses the last rung while it is needed, until ctx ends.
+func (h *Host) runDHTFallback(ctx context.Context) {
+	h.watchIdentifyEvents(ctx)
+	defer h.stopDHTFallback()
+	startedAt := time.Now()
+	for ctx.Err() == nil {
+		changed, wait := h.Changed(), dhtActivePollInterval
+		if enabled, _ := h.DHTFallbackStatus(); !enabled {
+			changed, wait = nil, reannounceInterval
+		}
+		if h.needsDHTFallback(startedAt) {
+			changed = nil // looked at often anyway
+			err := h.runDHTRound(ctx)
+			h.mu.Lock()
+			h.dhtFallback.dhtUnreachable = err != nil && h.dhtFallback.client == nil
+			h.mu.Unlock()
+			if err != nil && ctx.Err() == nil {
+				h.log.Info("strangers do not help", "err", err)
+				wait = dhtRetryDelay
+			} else {
+				wait = min(wait, h.nextLookupDelay())
+			}
+		} else {
+			wait = max(wait, dhtIdlePollInterval)
+			h.stopDHTFallback()
+		}
+		t := time.NewTimer(wait)
+		select {
+		case <-ctx.Done():
+		case <-t.C:
+		case <-changed:
+		case <-h.dhtFallback.wake:
+		}
+		t.Stop()
+	}
+}
+
+// needsDHTFallback reports whether there is no other way.
+func (h *Host) needsDHTFallback(startedAt time.Time) bool {
+	h.mu.Lock()
+	enabled, pairing, members := h.dhtFallback.enabled, len(h.dhtFallback.pairingTargets) > 0, len(h.links)
+	h.mu.Unlock()
+	switch {
+	case !enabled:
+		return false
+	case pairing || h.accessPolicy.isPairingWindowOpen():
+		return true
+	case members == 0 || h.HasPublicEntryPoint():
+		return false
+	}
+	return !h.addrBook.HasReachablePeer() || time.Since(startedAt) > dhtStartupGrace
+}
+
+// runDHTRound meets strangers, is reached through some, tells where we are, and asks
+// where those are that we do not reach.
+func (h *Host) runDHTRound(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, rendezvous.QueryTimeout)
+	defer cancel()
+	h.mu.Lock()
+	dhtClient := h.dhtFallback.client
+	h.mu.Unlock()
+	if dhtClient == nil {
+		var err error
+		dhtClient, err = rendezvous.Connect(ctx, rendezvous.Config{NewHost: h.newEphemeralHost, BootstrapPeers: h.cfg.BootstrapPeers, Logger: h.log})
+		if err != nil {
+			return err
+		}
+		h.mu.Lock()
+		h.dhtFallback.client = dhtClient
+		h.mu.Unlock()
+		h.log.Info("strangers help", "why", "no house can be called from outside, or an invite is out")
+		h.notifyChanged()
+	}
+	h.maintainPublicRelays(ctx, dhtClient)
+	var wg sync.WaitGroup
+	wg.Go(func() { h.lookUpBoxes(ctx, dhtClient) })
+	err := h.announceInDHT(ctx, dhtClient)
+	wg.Wait()
+	return err
+}
+
+// stopDHTFallback ends all that the last rung began.
+func (h *Host) stopDHTFallback() {
+	h.mu.Lock()
+	dhtClient := h.dhtFallback.client
+	h.dhtFallback.client = nil
+	clear(h.dhtFallback.publicRelays)
+	clear(h.dhtFallback.lookups)
+	h.dhtFallback.announcedAddrs, h.dhtFallback.announcedAt = nil, time.Time{}
+	h.mu.Unlock()
+	if dhtClient == nil {
+		return
+	}
+	dhtClient.Close()
+	h.accessPolicy.setPublicRelays(nil)
+	h.closeDisallowedConns()
+	h.log.Info("strangers are not needed any more")
+	h.notifyChanged()
+}
+
+// maintainPublicRelays keeps reservations at strangers, one after the other over fresh connections:
+// a stranger tells from where it sees us only once in each, and we may have moved.
+func (h *Host) maintainPublicRelays(ctx context.Context, dhtClient *rendezvous.DHTClient) {
+	h.prunePublicRelays()
+	h.mu.Lock()
+	missing := maxPublicRelays - len(h.dhtFallback.publicRelays)
+	h.mu.Unlock()
+	if missing <= 0 {
+		return
+	}
+	for _, r := range dhtClient.RelayCandidates(ctx, 4*maxPublicRelays) {
+		h.mu.Lock()
+		_, have := h.dhtFallback.publicRelays[r.ID]
+		full := len(h.dhtFallback.publicRelays) >= maxPublicRelays
+		h.mu.Unlock()
+		if full {
+			break
+		}
+		if !have && !h.accessPolicy.isMemberOrPartner(toBoxID(r.ID)) {
+			h.reserveAtPublicRelay(ctx, r)
+		}
+	}
+	h.updateAllowedPublicRelays()
+}
+
+// prunePublicRelays forgets the strangers that are gone, and the one whose time is over.
+func (h *Host) prunePublicRelays() {
+	var expired peer.ID
+	h.mu.Lock()
+	for p, l := range h.dhtFallback.publicRelays {
+		switch {
+		case h.libp2pHost.Network().Connectedness(p) != network.Connected:
+			delete(h.dhtFallback.publicRelays, p)
+		case time.Now().After(l.rotateAt) && len(h.dhtFallback.publicRelays) == maxPublicRelays:
+			expired = p
+		}
+	}
+	delete(h.dhtFallback.publicRelays, expired)
+	h.mu.Unlock()
+	if expired != "" {
+		h.libp2pHost.Network().ClosePeer(expired)
+	}
+}
+
+func (h *Host) reserveAtPublicRelay(ctx context.Context, r peer.AddrInfo) {
+	h.accessPolicy.addPublicRelay(toBoxID(r.ID))
+	reserveCtx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	if _, err := h.requestReservation(reserveCtx, r); err != nil {
+		h.log.Debug("a stranger does not relay", "peer", r.ID.String(), "err", err)
+		return
+	}
+	addrs := slices.DeleteFunc(slices.Clone(r.Addrs), func(a ma.Multiaddr) bool { return !netaddr.IsPublic(netaddr.AddrPort(a).Addr()) })
+	h.mu.Lock()
+	h.dhtFallback.publicRelays[r.ID] = publicRelay{addrs, time.Now().Add(publicRelayRotation + rand.N(publicRelayRotation))}
+	h.mu.Unlock()
+}
+
+// updateAllowedPublicRelays lets those strangers come and be dialled that relay for us or for who is far.
+func (h *Host) updateAllowedPublicRelays() {
+	set := map[ident.BoxID]bool{}
+	h.mu.Lock()
+	for p := range h.dhtFallback.publicRelays {
+		set[toBoxID(p)] = true
+	}
+	for _, f := range h.dhtFallback.lookups {
+		for _, a := range f.addrs {
+			if r, ok := circuitRelayID(a); ok {
+				set[r] = true
+			}
+		}
+	}
+	h.mu.Unlock()
+	h.accessPolicy.setPublicRelays(set)
+	h.closeDisallowedConns()
+}
+
+// circuitRelayID returns the relay that an address leads through.
+func circuitRelayID(a ma.Multiaddr) (ident.BoxID, bool) {
+	if _, err := a.ValueForProtocol(ma.P_CIRCUIT); err != nil {
+		return "", false
+	}
+	r, err := a.ValueForProtocol(ma.P_P2P)
+	if err != nil {
+		return "", false
+	}
+	_, err = peer.Decode(r) // no ParseBoxID: strangers may have other kinds of keys
+	return ident.BoxID(r), err == nil
+}
+
+// announceInDHT tells strangers where we are, when that is news to them.
+func (h *Host) announceInDHT(ctx context.Context, dhtClient *rendezvous.DHTClient) error {
+	var addrs []ma.Multiaddr
+	h.mu.Lock()
+	for p, l := range h.dhtFallback.publicRelays {
+		circuit := ma.StringCast("/p2p/" + p.String() + "/p2p-circuit")
+		for _, a := range l.addrs[:min(len(l.addrs), 2)] {
+			addrs = append(addrs, a.Encapsulate(circuit))
+		}
+	}
+	h.mu.Unlock()
+	for _, a := range h.Addrs() {
+		if netaddr.IsPublic(a.Addr()) {
+			addrs = append(addrs, netaddr.QUICMultiaddr(a))
+		}
+	}
+	slices.SortFunc(addrs, func(a, b ma.Multiaddr) int { return a.Compare(b) })
+	h.mu.Lock()
+	known := time.Since(h.dhtFallback.announcedAt) < reannounceInterval && slices.EqualFunc(h.dhtFallback.announcedAddrs, addrs, ma.Multiaddr.Equal)
+	h.mu.Unlock()
+	if known || len(addrs) == 0 {
+		return nil
+	}
+	if err := dhtClient.Announce(ctx, h.self, addrs); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	h.dhtFallback.announcedAddrs, h.dhtFallback.announcedAt = addrs, time.Now()
+	h.mu.Unlock()
+	return nil
+}
+
+// lookupTargets returns the boxes that we do not reach, and those that we are to pair with.
+func (h *Host) lookupTargets() (boxes []ident.BoxID) {
+	for _, l := range h.Links() {
+		if l.State == LinkDown {
+			boxes = append(boxes, l.Box)
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.AppendSeq(boxes, maps.Keys(h.dhtFallback.pairingTargets))
+}
+
+// lookUpBoxes asks where those are that we do not reach.
+func (h *Host) lookUpBoxes(ctx context.Context, dhtClient *rendezvous.DHTClient) {
+	targets := h.lookupTargets()
+	h.mu.Lock()
+	targets = slices.DeleteFunc(targets, func(b ident.BoxID) bool { return time.Now().Before(h.dhtFallback.lookups[b].nextLookup) })
+	h.mu.Unlock()
+	for _, b := range targets {
+		found := dhtClient.FindAddrs(ctx, b)
+		found = slices.DeleteFunc(found, func(a ma.Multiaddr) bool { return !h.isDialableDHTAddr(a) })
+		found = found[:min(len(found), maxLookupAddrs)]
+		h.mu.Lock()
+		f := dhtLookup{addrs: found, nextLookup: time.Now().Add(maxLookupInterval)}
+		if len(found) == 0 {
+			f.emptyLookups = h.dhtFallback.lookups[b].emptyLookups + 1
+			f.nextLookup = time.Now().Add(min(minLookupInterval<<min(f.emptyLookups-1, 8), maxLookupInterval))
+		}
+		h.dhtFallback.lookups[b] = f
+		h.mu.Unlock()
+		h.updateAllowedPublicRelays()
+		if len(found) > 0 {
+			h.log.Debug("strangers know where a box is", "box", b.Short(), "addrs", len(found))
+			h.notifyNewRoute(b)
+			h.notifyChanged()
+		}
+	}
+}
+
+// nextLookupDelay returns how long until somebody is asked for again who was not known.
+func (h *Host) nextLookupDelay() time.Duration {
+	wait, targets := maxLookupInterval, h.lookupTargets()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, b := range targets {
+		if f := h.dhtFallback.lookups[b]; f.emptyLookups > 0 {
+			wait = min(wait, time.Until(f.nextLookup))
+		}
+	}
+	return max(wait, minLookupInterval/2)
+}
+
+// isDialableDHTAddr reports whether an address that a stranger told leads to the internet at all.
+func (h *Host) isDialableDHTAddr(a ma.Multiaddr) bool {
+	if r, ok := circuitRelayID(a); ok {
+		first, _ := ma.SplitFunc(a, func(c ma.Component) bool { return c.Protocol().Code == ma.P_P2P })
+		return r != h.self && netaddr.IsPublic(netaddr.AddrPort(first).Addr())
+	}
+	return netaddr.IsPublic(netaddr.AddrPort(a).Addr())
+}
+
+// dhtAddrs returns where strangers say that a box is.
+func (h *Host) dhtAddrs(box ident.BoxID) []ma.Multiaddr {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.dhtFallback.lookups[box].addrs)
+}
+
+// startPairingLookup has strangers asked for a box that is no member, until unseek.
+func (h *Host) startPairingLookup(box ident.BoxID) {
+	h.mu.Lock()
+	h.dhtFallback.pairingTargets[box] = true
+	h.mu.Unlock()
+	trySignal(h.dhtFallback.wake)
+}
+
+func (h *Host) stopPairingLookup(box ident.BoxID) {
+	h.mu.Lock()
+	delete(h.dhtFallback.pairingTargets, box)
+	h.mu.Unlock()
+	trySignal(h.dhtFallback.wake)
+}
+
+// maxPublicRelayConnAge is how long two boxes try to punch over a stranger before they call anew.
+const maxPublicRelayConnAge = 30 * time.Second
+
+// publicRelayConn returns a connection that a stranger passes on, nil when there is none.
+func (h *Host) publicRelayConn(p peer.ID) network.Conn {
+	for _, c := range h.libp2pHost.Network().ConnsToPeer(p) {
+		if c.Stat().Limited && !c.IsClosed() {
+			return c
+		}
+	}
+	return nil
+}
+
+// upgradePublicRelayConn tries to punch. While the connection stands, libp2p dials no other.
+func (h *Host) upgradePublicRelayConn(ctx context.Context, l *memberLink, c network.Conn) {
+	switch {
+	case time.Since(c.Stat().Opened) > maxPublicRelayConnAge:
+		c.Close()
+	case isInbound(c) && h.holePuncher() != nil:
+		h.requestHolePunch(l)
+	default:
+		h.dialDirect(ctx, l)
+	}
+}
+
+// watchIdentifyEvents learns our own public address from lent relays, as beats do from members:
+// without it nobody can punch.
+func (h *Host) watchIdentifyEvents(ctx context.Context) {
+	sub, err := h.libp2pHost.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
+	if err != nil {
+		h.log.Warn("no events of identification", "err", err)
+		return
+	}
+	go func() { // ends with ctx
+		defer sub.Close()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case e, ok := <-sub.Out():
+				if !ok {
+					return
+				}
+				if id, ok := e.(event.EvtPeerIdentificationCompleted); ok {
+					h.recordRelayObservedAddr(id)
+				}
+			}
+		}
+	}()
+}
+
+func (h *Host) recordRelayObservedAddr(id event.EvtPeerIdentificationCompleted) {
+	if id.ObservedAddr == nil || !isDirect(id.Conn) || netaddr.IsTCP(id.Conn.RemoteMultiaddr()) || !h.accessPolicy.isPublicRelay(toBoxID(id.Peer)) {
+		return
+	}
+	a := netaddr.AddrPort(id.ObservedAddr)
+	if !netaddr.IsPublic(a.Addr()) {
+		return
+	}
+	h.mu.Lock()
+	if _, have := h.dhtFallback.observedAddrs[id.Conn]; !have && !id.Conn.IsClosed() {
+		h.dhtFallback.observedAddrs[id.Conn] = a
+		h.observedAddrs[a]++
+	}
+	h.mu.Unlock()
+	trySignal(h.republishSignal)
+	trySignal(h.dhtFallback.wake)
+}
+
+// forgetRelayObservedAddr forgets what a lent relay saw over a connection that has ended.
+func (h *Host) forgetRelayObservedAddr(c network.Conn) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	a, have := h.dhtFallback.observedAddrs[c]
+	if !have {
+		return
+	}
+	delete(h.dhtFallback.observedAddrs, c)
+	if h.observedAddrs[a]--; h.observedAddrs[a] <= 0 {
+		delete(h.observedAddrs, a)
+	}
+	trySignal(h.dhtFallback.wake)
+}

@@ -1,0 +1,303 @@
+package p2p
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/protocol"
+	msmux "github.com/multiformats/go-multistream"
+	"github.com/quic-go/quic-go"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p/netaddr"
+	"redhen/provision/wire"
+)
+
+const (
+	heartbeatProtocol   = "/redhen/beat/1"
+	maxMissedHeartbeats = 3 // after which a connection counts as dead
+	maxHeartbeatSize    = 64
+)
+
+// heartbeatRequest is one question on a connection; echo its answer.
+type heartbeatRequest struct {
+	Seq uint64 `cbor:"1,keyasint"`
+}
+
+type heartbeatReply struct {
+	Seq          uint64 `cbor:"1,keyasint"`
+	ObservedAddr []byte `cbor:"2,keyasint,omitempty"` // netip.AddrPort from which QUIC packets of the asker come
+}
+
+// connState is what we know of one connection with a member.
+type connState struct {
+	startedAt       time.Time
+	lastActivity    time.Time      // see Heard. Guarded by Host.mu.
+	heartbeatSentAt time.Time      // of the beat that waits for its echo; zero = none does. Guarded by Host.mu.
+	lastRTT         time.Duration  // the last one. Guarded by Host.mu.
+	smoothedRTT     time.Duration  // smoothed; 0 = not measured. Guarded by Host.mu.
+	observedAddr    netip.AddrPort // our address as the other saw it first. Guarded by Host.mu.
+}
+
+// watchConnections beats on every connection with a member, those there now and those to come.
+func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
+	start := func(c network.Conn) {
+		if ctx.Err() == nil {
+			h.startHeartbeats(ctx, wg, c)
+		}
+	}
+	h.libp2pHost.Network().Notify(&network.NotifyBundle{
+		ConnectedF: func(_ network.Network, c network.Conn) {
+			if !isDirect(c) {
+				// A punch dials what is known here first: leave it nothing stale.
+				h.libp2pHost.Peerstore().ClearAddrs(c.RemotePeer())
+			}
+			h.closeSupersededConns(c)
+			start(c)
+			h.onConnected(toBoxID(c.RemotePeer()))
+			if !c.Stat().Limited { // through a stranger nobody beats
+				h.recordUnansweredConn(toBoxID(c.RemotePeer()))
+			}
+			h.notifyChanged()
+		},
+		DisconnectedF: func(_ network.Network, c network.Conn) {
+			h.forgetRelayObservedAddr(c)
+			h.wakeLink(toBoxID(c.RemotePeer()))
+			if h.accessPolicy.isRentedRelay(toBoxID(c.RemotePeer())) {
+				trySignal(h.rentedRelays.wake)
+			}
+			h.notifyChanged()
+		},
+	})
+	for _, c := range h.libp2pHost.Network().Conns() {
+		start(c)
+	}
+}
+
+// closeSupersededConns closes the connections that the other side has lost: it would not have
+// dialled otherwise. While they stand, nobody punches anew.
+func (h *Host) closeSupersededConns(newConn network.Conn) {
+	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isMember(toBoxID(newConn.RemotePeer())) {
+		return
+	}
+	for _, c := range h.libp2pHost.Network().ConnsToPeer(newConn.RemotePeer()) {
+		if c != newConn && (isDirect(c) || !isDirect(newConn)) && time.Since(c.Stat().Opened) > connSettleTime {
+			go c.Close() // a callback must not wait for another
+		}
+	}
+}
+
+// closeOverdueConns closes the connections whose last beat is overdue: another one has just been
+// found dead or moved, so that it is our own line that changed. There is no use in
+// waiting for each to miss three.
+func (h *Host) closeOverdueConns() {
+	h.ForceHeartbeats()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for c, st := range h.connStates {
+		if !st.heartbeatSentAt.IsZero() && time.Since(st.heartbeatSentAt) > h.cfg.HeartbeatInterval {
+			go c.Close()
+		}
+	}
+}
+
+// setHeartbeatSentAt notes that a beat waits for its echo, or that none does.
+func (h *Host) setHeartbeatSentAt(st *connState, sentAt time.Time) {
+	h.mu.Lock()
+	st.heartbeatSentAt = sentAt
+	h.mu.Unlock()
+}
+
+// needsHeartbeats reports whether we beat on connections with a box: members, and the relays
+// through which they reach us.
+func (h *Host) needsHeartbeats(box ident.BoxID) bool {
+	return h.accessPolicy.isMember(box) || h.accessPolicy.isRentedRelay(box)
+}
+
+// startHeartbeats begins to beat on the connection unless that is done already.
+func (h *Host) startHeartbeats(ctx context.Context, wg *sync.WaitGroup, c network.Conn) {
+	box := toBoxID(c.RemotePeer())
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.connStates[c] != nil || h.closed || c.IsClosed() || c.Stat().Limited || !h.needsHeartbeats(box) {
+		return
+	}
+	st := &connState{startedAt: time.Now()}
+	h.connStates[c] = st
+	wg.Go(func() {
+		defer h.removeConnState(c, st)
+		h.runHeartbeatLoop(ctx, c, st)
+	})
+}
+
+func (h *Host) removeConnState(c network.Conn, st *connState) {
+	h.mu.Lock()
+	delete(h.connStates, c)
+	if st.observedAddr.IsValid() {
+		if h.observedAddrs[st.observedAddr]--; h.observedAddrs[st.observedAddr] <= 0 {
+			delete(h.observedAddrs, st.observedAddr)
+		}
+	}
+	h.mu.Unlock()
+	trySignal(h.republishSignal)
+}
+
+// runHeartbeatLoop beats until the connection ends or is found dead, and then closes it.
+func (h *Host) runHeartbeatLoop(ctx context.Context, c network.Conn, st *connState) {
+	box := toBoxID(c.RemotePeer())
+	for ctx.Err() == nil && !c.IsClosed() && h.needsHeartbeats(box) {
+		err := h.runHeartbeatStream(ctx, c, st)
+		switch {
+		case ctx.Err() != nil || c.IsClosed():
+			return
+		case errors.Is(err, errOwnAddrChanged):
+			h.log.Info("own address changed, connecting anew", "box", box.Short())
+			c.Close()
+			h.closeOverdueConns()
+			return
+		case isTimeout(err):
+			h.log.Info("connection is dead", "box", box.Short(), "addr", c.RemoteMultiaddr().String())
+			c.Close()
+			h.closeOverdueConns()
+			return
+		}
+		// The other side may not know us as a member yet: no reason to hang up.
+		sleepCtx(ctx, h.cfg.HeartbeatInterval)
+	}
+}
+
+var errOwnAddrChanged = errors.New("own address changed")
+
+// runHeartbeatStream opens one stream on exactly this connection and beats on it until an error.
+func (h *Host) runHeartbeatStream(ctx context.Context, c network.Conn, st *connState) error {
+	timeout := maxMissedHeartbeats * h.cfg.HeartbeatInterval
+	openCtx, cancel := context.WithTimeout(ctx, timeout)
+	s, err := c.NewStream(openCtx)
+	cancel()
+	if err != nil {
+		return err
+	}
+	defer s.Reset()
+	s.SetDeadline(time.Now().Add(timeout))
+	if err := msmux.SelectProtoOrFail(protocol.ID(heartbeatProtocol), s); err != nil {
+		return err
+	}
+	if err := s.SetProtocol(heartbeatProtocol); err != nil {
+		return err
+	}
+	for seq := uint64(1); ; seq++ {
+		sent := time.Now()
+		s.SetDeadline(sent.Add(timeout))
+		h.setHeartbeatSentAt(st, sent)
+		if err := wire.Write(s, heartbeatRequest{seq}); err != nil {
+			return err
+		}
+		var e heartbeatReply
+		if err := wire.Read(s, maxHeartbeatSize, &e); err != nil {
+			return err
+		}
+		h.setHeartbeatSentAt(st, time.Time{})
+		h.clearUnansweredConns(toBoxID(c.RemotePeer()))
+		if err := h.recordHeartbeatReply(st, time.Since(sent), e.ObservedAddr); err != nil {
+			return err
+		}
+		if !h.waitForNextHeartbeat(ctx, st) {
+			return ctx.Err()
+		}
+	}
+}
+
+// recordHeartbeatReply takes in what one echo told. errOwnAddrChanged says that our address is not what
+// it was when the connection began: others would punch towards the old one.
+func (h *Host) recordHeartbeatReply(st *connState, rtt time.Duration, raw []byte) error {
+	var observed netip.AddrPort
+	if len(raw) > 0 && observed.UnmarshalBinary(raw) != nil {
+		return errors.New("bad echo")
+	}
+	h.mu.Lock()
+	first := st.smoothedRTT == 0
+	st.lastRTT = rtt
+	if first {
+		st.smoothedRTT = rtt
+	} else {
+		st.smoothedRTT = (7*st.smoothedRTT + rtt) / 8 // RFC 6298
+	}
+	moved := st.observedAddr.IsValid() && observed.IsValid() && observed != st.observedAddr
+	isNewAddr := !st.observedAddr.IsValid() && observed.IsValid() && netaddr.IsPublic(observed.Addr())
+	if isNewAddr {
+		st.observedAddr = observed
+		h.observedAddrs[observed]++
+	}
+	h.mu.Unlock()
+	if isNewAddr {
+		trySignal(h.republishSignal)
+	}
+	if first {
+		h.notifyChanged()
+	}
+	if moved {
+		return errOwnAddrChanged
+	}
+	return nil
+}
+
+// handleHeartbeats answers beats, and tells where they come from.
+func (h *Host) handleHeartbeats(_ context.Context, _ ident.BoxID, s Stream) {
+	for {
+		var b heartbeatRequest
+		if err := wire.Read(s, maxHeartbeatSize, &b); err != nil {
+			s.Reset()
+			return
+		}
+		e := heartbeatReply{Seq: b.Seq}
+		if from := remoteQUICAddr(s); from.IsValid() {
+			e.ObservedAddr, _ = from.MarshalBinary() // never fails
+		}
+		s.SetWriteDeadline(time.Now().Add(maxMissedHeartbeats * h.cfg.HeartbeatInterval))
+		if err := wire.Write(s, e); err != nil {
+			s.Reset()
+			return
+		}
+	}
+}
+
+// remoteQUICAddr returns the address from which the other side's QUIC packets come
+// now; it follows the path when that side's address changes.
+func remoteQUICAddr(s Stream) netip.AddrPort {
+	ns, ok := s.(network.Stream)
+	if !ok {
+		return netip.AddrPort{}
+	}
+	var q *quic.Conn
+	if !ns.Conn().As(&q) {
+		return netip.AddrPort{}
+	}
+	udp, ok := q.RemoteAddr().(*net.UDPAddr)
+	if !ok {
+		return netip.AddrPort{}
+	}
+	a := udp.AddrPort()
+	return netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())
+}
+
+func isTimeout(err error) bool {
+	e, ok := errors.AsType[net.Error](err)
+	return ok && e.Timeout() || errors.Is(err, context.DeadlineExceeded)
+}
+
+// sleepCtx waits; it reports false when ctx ended first.
+func sleepCtx(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

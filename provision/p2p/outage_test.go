@@ -1,0 +1,58 @@
+package p2p
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+)
+
+// A host that plays dead is reached by nobody and reaches nobody, and is back by itself.
+func TestSimulateOutage_DisconnectsAndRecovers(t *testing.T) {
+	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
+	startHost(t, a)
+	startHost(t, b)
+	formCircle(t, a, b)
+	bothConnected := func() bool { return a.linkStateTo(b.Self()) == LinkDirect && b.linkStateTo(a.Self()) == LinkDirect }
+	waitFor(t, a, "together", bothConnected)
+	const outageDuration = 4 * time.Second
+	var connectCount atomic.Int64
+	a.libp2pHost.Network().Notify(&network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) { connectCount.Add(1) }})
+	time.Sleep(minStableConnAge) // the link has lasted
+	begun := time.Now()
+	b.SimulateOutage(outageDuration)
+	waitFor(t, a, "apart", func() bool { return a.linkStateTo(b.Self()) == LinkDown })
+	for time.Since(begun) < outageDuration-time.Second {
+		_, err := b.Open(t.Context(), a.Self(), heartbeatProtocol)
+		n := len(b.libp2pHost.Network().Conns())
+		if time.Since(begun) >= outageDuration {
+			break // the machine was busy with something else
+		}
+		if err == nil || n != 0 {
+			t.Fatalf("it opens a stream: %v; it has %d connections", err, n)
+		}
+		time.Sleep(20 * time.Millisecond) // real sockets
+	}
+	if n := connectCount.Load(); n > 12 {
+		t.Errorf("the other box called %d times", n)
+	}
+	waitFor(t, a, "together again", bothConnected)
+	if took := time.Since(begun); took < outageDuration {
+		t.Errorf("back after %v, want %v at least", took, outageDuration)
+	}
+}
+
+// Nobody is turned into a corpse: the time is bounded.
+func TestSimulateOutage_LimitsDuration(t *testing.T) {
+	g := newAccessPolicy("")
+	g.setOutageUntil(time.Now().Add(-time.Second))
+	if g.isSimulatingOutage() {
+		t.Error("its time is over")
+	}
+	h := newTestHost(t, Config{})
+	h.SimulateOutage(100 * time.Hour)
+	if left := time.Until(h.accessPolicy.outageUntil); left > MaxSimulatedOutage {
+		t.Errorf("dead for %v", left)
+	}
+}

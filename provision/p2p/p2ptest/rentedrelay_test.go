@@ -1,0 +1,161 @@
+//go:build !race || long
+
+package p2ptest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/addrbook"
+	"redhen/provision/roster"
+)
+
+// newRosterChain makes the chain of a circle of boxes with these seeds, the first of which founds it.
+func newRosterChain(t testing.TB, seeds ...byte) (ident.CircleID, func() [][]byte) {
+	t.Helper()
+	key := func(n byte) ident.Key {
+		k, err := ident.KeyFromSeed(bytes.Repeat([]byte{n}, 32))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return k
+	}
+	var raw [][]byte
+	var s *roster.State
+	for i, n := range seeds {
+		house, account := ident.HouseID(fmt.Sprintf("%016x", n)), ident.AccountID(fmt.Sprintf("%016x", n))
+		name := fmt.Sprint("box ", n)
+		var c roster.Change
+		if i == 0 {
+			c = roster.NewCreateCircle(roster.CreateCircleBody{
+				CircleName: "Hens", Box: key(n).BoxID(), BoxName: name, House: house, HouseName: name,
+				Keeper: account, KeeperKey: key(n + 100).Public(), Time: 1000, Nonce: [16]byte{n},
+			}, key(n))
+		} else {
+			c = roster.NewAdmit(roster.AdmitBody{
+				Circle: s.Circle(), Inviter: key(seeds[0]).BoxID(), Box: key(n).BoxID(), BoxName: name, House: house, HouseName: name,
+				Keeper: account, KeeperKey: key(n + 100).Public(), Time: 1000,
+			}, key(seeds[0]), key(n))
+		}
+		next, err := s.Apply(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s = next
+		raw = append(raw, roster.Encode(c))
+	}
+	return s.Circle(), func() [][]byte { return raw }
+}
+
+// Rule: a rented relay carries the circles that its operator allowed, nobody else; one
+// box that knows it is enough for all of the circle; what moves is linked again.
+func TestRentedRelay_ServesOnlyAllowedCircles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(Config{Latency: 20 * time.Millisecond})
+		circle, chain := newRosterChain(t, 2, 3)
+		other, otherChain := newRosterChain(t, 4, 5)
+		cfg := boxConfig(t, 1)
+		cfg.RelayForCircles = []ident.CircleID{circle}
+		machine := n.AddMachine()
+		relay := StartBox(t, machine, cfg)
+		rented := addrbook.RentedRelay{Box: relay.Self(), Addr: machine.Addr()}
+		if got, err := addrbook.ParseRentedRelay(rented.String()); err != nil || got != rented {
+			t.Fatalf("got %v, %v", got, err)
+		}
+		ra, rb := n.AddRouter(Symmetric), n.AddRouter(Symmetric)
+		a, b := startEchoBox(t, ra.AddMachine(), 2), startEchoBox(t, rb.AddMachine(), 3)
+		x, y := startEchoBox(t, n.AddRouter(Symmetric).AddMachine(), 4), startEchoBox(t, n.AddRouter(Symmetric).AddMachine(), 5)
+		for _, pair := range [][2]*Box{{a, b}, {x, y}} {
+			members := []p2p.Member{{Box: pair[0].Self()}, {Box: pair[1].Self()}}
+			pair[0].SetMembers(members)
+			pair[1].SetMembers(members)
+		}
+		a.SetRentedRelays([]addrbook.RentedRelay{rented}, chain)
+		b.SetRentedRelays([]addrbook.RentedRelay{rented}, chain)
+		x.SetRentedRelays([]addrbook.RentedRelay{rented}, otherChain)
+		y.SetRentedRelays([]addrbook.RentedRelay{rented}, otherChain)
+		a.WaitFor(t, "reservations", time.Minute, func() bool { return len(a.ActiveRentedRelays()) == 1 && len(b.ActiveRentedRelays()) == 1 })
+		exchangeRecords(t, a, b)
+		waitForMutualState(t, a, b, p2p.LinkRelayed, 30*time.Second)
+		if v := relayBetween(a, b); v != relay.Self() {
+			t.Errorf("through %q", v)
+		}
+		checkEcho(t, a, b)
+		time.Sleep(2 * time.Minute)
+		if x.LinkStateTo(y) != p2p.LinkDown || len(x.ActiveRentedRelays()) != 0 {
+			t.Errorf("circle %s is served and not allowed", other)
+		}
+		tenants := relay.Tenants()
+		if len(tenants) != 1 || tenants[0].Circle != circle || tenants[0].MemberCount != 2 || tenants[0].ConnectedCount != 2 {
+			t.Errorf("tenants %+v", tenants)
+		}
+		moved := time.Now()
+		ra.ChangeWANAddr()
+		healed := a.WaitFor(t, "a link again", 2*maxRecoveryTime, func() bool {
+			return linkTo(a, b).Since.After(moved) && linkTo(b, a).Since.After(moved)
+		})
+		t.Logf("healed in %v", healed)
+		checkEcho(t, b, a)
+	})
+}
+
+// Rule: a circle that has used up its day at a relay gets nothing more through it.
+func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(Config{Latency: 20 * time.Millisecond})
+		circle, chain := newRosterChain(t, 2, 3)
+		cfg := boxConfig(t, 1)
+		cfg.RelayForCircles, cfg.RelayDailyByteLimit, cfg.HeartbeatInterval = []ident.CircleID{circle}, 2_000_000, slowHeartbeatInterval
+		machine := n.AddMachine()
+		relay := StartBox(t, machine, cfg)
+		home := func(seed byte) *Box {
+			cfg := boxConfig(t, seed)
+			cfg.HeartbeatInterval = slowHeartbeatInterval
+			h, err := p2p.New(n.AddRouter(Symmetric).AddMachine().HostConfig(cfg))
+			if err != nil {
+				t.Fatal(err)
+			}
+			h.Handle(echoProtocol, p2p.AllowMembers, echoHandler)
+			return RunBox(t, h)
+		}
+		a, b := home(2), home(3)
+		for _, x := range []*Box{a, b} {
+			x.SetMembers([]p2p.Member{{Box: a.Self()}, {Box: b.Self()}})
+			x.SetRentedRelays([]addrbook.RentedRelay{{Box: relay.Self(), Addr: machine.Addr()}}, chain)
+		}
+		a.WaitFor(t, "reservations", time.Minute, func() bool { return len(a.ActiveRentedRelays()) == 1 && len(b.ActiveRentedRelays()) == 1 })
+		exchangeRecords(t, a, b)
+		waitForMutualState(t, a, b, p2p.LinkRelayed, 30*time.Second)
+		checkEcho(t, a, b)
+		if used := relay.Tenants()[0].BytesToday; used < 600_000 || used > 700_000 {
+			t.Errorf("counted %d bytes for an echo of 300,000", used)
+		}
+		for range 3 {
+			checkEcho(t, a, b)
+		}
+		waitForMutualState(t, a, b, p2p.LinkDown, time.Minute)
+		time.Sleep(5 * time.Minute)
+		if a.LinkStateTo(b) != p2p.LinkDown || relay.Tenants()[0].RefusedCircuits == 0 {
+			t.Error("linked beyond the day, or nothing was refused")
+		}
+		if _, err := relay.Open(t.Context(), a.Self(), echoProtocol); err == nil || errors.Is(err, p2p.ErrNoLink) || errors.Is(err, p2p.ErrNotMember) {
+			t.Errorf("a visitor beyond the day: %v", err)
+		}
+	})
+}
+
+// exchangeRecords gives two boxes that cannot meet each other's addresses, as a welcome does.
+func exchangeRecords(t testing.TB, a, b *Box) {
+	t.Helper()
+	for _, pair := range [][2]*Box{{a, b}, {b, a}} {
+		if err := pair[0].AddAddrRecord(pair[1].OwnAddrRecord()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

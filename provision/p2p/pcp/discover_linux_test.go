@@ -1,0 +1,74 @@
+//go:build long
+
+package pcp
+
+import (
+	"errors"
+	"net/netip"
+	"os/exec"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	"redhen/provision/testtier"
+)
+
+// enterNetworkNamespace moves the test's goroutine into a network namespace of its own, which ends with it:
+// its thread is never unlocked. Sockets that it opens and programs that it starts are in there.
+func enterNetworkNamespace(t *testing.T) {
+	t.Helper()
+	testtier.RequireTool(t, "ip")
+	runtime.LockOSThread()
+	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
+		t.Fatalf("this machine gives no network namespace: %v", err)
+	}
+}
+
+// runIPCommands runs commands of ip(8), and returns what they say.
+func runIPCommands(t *testing.T, commands ...string) string {
+	t.Helper()
+	cmd := exec.Command("ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("ip %q: %v: %s", commands, err, out)
+	}
+	return string(out)
+}
+
+// Rule: the router is found by the routes and asked on behalf of the address that leads out,
+// also where it is known by a link-local address alone, as every router of IPv6 is.
+func TestDiscover_UsesRoutingTable(t *testing.T) {
+	for name, c := range map[string]struct{ router, zone, box, net, remote string }{
+		"IPv4":            {"192.0.2.1", "", "192.0.2.7", "/24", "198.51.100.1"},
+		"link-local IPv6": {"fe80::1", "%11", "2001:db8::7", "/64 nodad", "2001:db8:ffff::1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enterNetworkNamespace(t)
+			remote := netip.MustParseAddr(c.remote)
+			if _, err := Discover(t.Context(), remote); err == nil {
+				t.Fatal("a router is found without a network")
+			}
+			runIPCommands(t, "link set lo up", "link add lan index 11 type veth peer name eth0", "link set lan up", "link set eth0 up",
+				"addr add "+c.box+c.net+" dev eth0", "route add default via "+c.router+" dev eth0", "addr add "+c.router+c.net+" dev lan")
+			runIPCommands(t, "route add "+c.box+" dev lan") // the router's way back
+			if _, err := Discover(t.Context(), remote); !errors.Is(err, ErrNoResponse) {
+				t.Fatalf("a router without PCP: %v", err)
+			}
+			(&fakeRouter{port: ServerPort, respond: func(m mapMessage) mapMessage {
+				m.externalAddr = netip.AddrPortFrom(m.clientAddr, m.internalPort)
+				return m
+			}}).start(t, c.router+c.zone)
+			client, err := Discover(t.Context(), remote)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			err = client.AddMapping(t.Context(), "udp", 4717)
+			if got, _ := client.GetMapping("udp", 4717); err != nil || got != netip.AddrPortFrom(netip.MustParseAddr(c.box), 4717) {
+				t.Errorf("got %v, %v; want a hole for %s", got, err, c.box)
+			}
+		})
+	}
+}

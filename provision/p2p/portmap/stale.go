@@ -1,0 +1,64 @@
+package portmap
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+
+	"github.com/huin/goupnp/dcps/internetgateway2"
+)
+
+// maxMappingEntries bounds how many mappings of a router are read.
+const maxMappingEntries = 1000
+
+// upnpGateway is the part of a UPnP connection service that lists and removes port mappings
+// (WANIPConnection:1, sections 2.4.14 and 2.4.17).
+type upnpGateway interface {
+	GetGenericPortMappingEntryCtx(ctx context.Context, index uint16) (remote string, externalPort uint16, protocol string, internalPort uint16, client string, enabled bool, description string, lease uint32, err error)
+	DeletePortMappingCtx(ctx context.Context, remote string, externalPort uint16, protocol string) error
+	LocalAddr() net.IP
+}
+
+// removeStaleMappings removes the UPnP mappings to these TCP ports of this machine that an earlier run has made.
+// On a router that refuses leases they never expire. NAT-PMP and PCP mappings always do.
+func (discoveredMapper) removeStaleMappings(ctx context.Context, ports []int) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*discoveryTimeout)
+	defer cancel()
+	var errs []error
+	for _, g := range slices.Concat(
+		asUPnPGateways(internetgateway2.NewWANIPConnection2ClientsCtx(ctx)),
+		asUPnPGateways(internetgateway2.NewWANIPConnection1ClientsCtx(ctx)),
+		asUPnPGateways(internetgateway2.NewWANPPPConnection1ClientsCtx(ctx)),
+	) {
+		errs = append(errs, removeStaleFromGateway(ctx, g, ports))
+	}
+	return errors.Join(errs...)
+}
+
+// asUPnPGateways ignores the errors of a discovery: most routers offer only one of the services.
+func asUPnPGateways[T upnpGateway](found []T, _ []error, _ error) (list []upnpGateway) {
+	for _, g := range found {
+		list = append(list, g)
+	}
+	return list
+}
+
+// removeStaleFromGateway leaves alone what a person or another program has mapped: go-libp2p describes its
+// mappings as "libp2p".
+func removeStaleFromGateway(ctx context.Context, g upnpGateway, ports []int) (errs error) {
+	var stale []uint16
+	for i := range uint16(maxMappingEntries) {
+		_, externalPort, protocol, internalPort, client, _, description, _, err := g.GetGenericPortMappingEntryCtx(ctx, i)
+		if err != nil {
+			break // the end of the list is an error, too
+		}
+		if protocol == "TCP" && description == "libp2p" && g.LocalAddr().Equal(net.ParseIP(client)) && slices.Contains(ports, int(internalPort)) {
+			stale = append(stale, externalPort)
+		}
+	}
+	for _, externalPort := range stale {
+		errs = errors.Join(errs, g.DeletePortMappingCtx(ctx, "", externalPort, "TCP"))
+	}
+	return errs
+}

@@ -1,0 +1,36 @@
+package p2p
+
+import (
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+)
+
+// A box that knocks all day does not fill the log, and does not fill memory.
+func TestRejectionLogLimiter_LimitsLogAndMemory(t *testing.T) {
+	var s rejectionLogLimiter
+	a, _ := newTestPeer(t)
+	b, _ := newTestPeer(t)
+	now := time.Unix(1e9, 0)
+	for _, step := range []struct {
+		box   ident.BoxID
+		after time.Duration
+		want  bool
+	}{
+		{a, 0, true}, {a, time.Second, false}, {b, time.Second, true}, {a, rejectionLogInterval, true}, {b, rejectionLogInterval, false},
+	} {
+		if got := s.shouldLog(step.box, now.Add(step.after)); got != step.want {
+			t.Errorf("%s after %v: got %v, want %v", step.box.Short(), step.after, got, step.want)
+		}
+	}
+	for range 2 * maxTrackedRejections {
+		box, _ := newTestPeer(t)
+		if !s.shouldLog(box, now) {
+			t.Error("a new stranger was not told")
+		}
+	}
+	if len(s.lastLogged) > maxTrackedRejections {
+		t.Errorf("%d are remembered", len(s.lastLogged))
+	}
+}

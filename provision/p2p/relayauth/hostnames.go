@@ -1,0 +1,159 @@
+package relayauth
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p/localname"
+)
+
+const (
+	// MaxHostnames is how many names of the internet a box may say it serves: its circle's,
+	// one of each house, and those of sites.
+	MaxHostnames = 128
+	hostnameTTL  = time.Hour // a box that still serves says so before
+)
+
+// ErrInvalidHostnames says that what a box says it serves are not names, or too many.
+var ErrInvalidHostnames = errors.New("not names of the internet")
+
+// hostnameOwner is a name, the circle that said first that it is theirs, and which of its boxes
+// serve it, until when.
+type hostnameOwner struct {
+	circle      ident.CircleID
+	expiryByBox map[ident.BoxID]time.Time
+}
+
+// RegisterHostnames notes by which names visitors may ask for a box, in place of those that it named
+// before. A name belongs to the circle that named it first, as long as one of its boxes does.
+func (r *Registry) RegisterHostnames(box ident.BoxID, names []string, now time.Time) error {
+	if len(names) > MaxHostnames || slices.ContainsFunc(names, func(n string) bool { return !isValidHostname(n) }) {
+		return ErrInvalidHostnames
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	circle, ok := r.circleOf(box)
+	if !ok {
+		return ErrNotAllowed
+	}
+	for name, c := range r.hostnames {
+		delete(c.expiryByBox, box)
+		maps.DeleteFunc(c.expiryByBox, func(_ ident.BoxID, until time.Time) bool { return now.After(until) })
+		if len(c.expiryByBox) == 0 {
+			delete(r.hostnames, name)
+		}
+	}
+	for _, name := range names {
+		c := r.hostnames[name]
+		if c == nil {
+			c = &hostnameOwner{circle, map[ident.BoxID]time.Time{}}
+			r.hostnames[name] = c
+		}
+		if c.circle == circle {
+			c.expiryByBox[box] = now.Add(hostnameTTL)
+		}
+	}
+	return nil
+}
+
+// BoxesForHostname returns the boxes that serve a name, none when nobody said so: those of the
+// house that it names, and the others of the circle.
+func (r *Registry) BoxesForHostname(name string, now time.Time) (house, others []ident.BoxID) {
+	if r == nil {
+		return nil, nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := r.hostnames[name]
+	if c == nil {
+		return nil, nil
+	}
+	houseBoxes := r.houseBoxesForHostname(c.circle, name)
+	for _, box := range slices.Sorted(maps.Keys(c.expiryByBox)) {
+		switch {
+		case !r.isRegistrationActive(c, box, now):
+		case slices.Contains(houseBoxes, box):
+			house = append(house, box)
+		default:
+			others = append(others, box)
+		}
+	}
+	return house, others
+}
+
+// houseBoxesForHostname returns the boxes of the house that a name asks for, none when it is not a
+// house's label below a name of the circle. Callers hold r.mu.
+func (r *Registry) houseBoxesForHostname(circle ident.CircleID, name string) []ident.BoxID {
+	label, parent, _ := strings.Cut(name, ".")
+	if owner := r.hostnames[parent]; owner == nil || owner.circle != circle {
+		return nil
+	}
+	labels := localname.LabelsFor(r.tenants[circle].roster)
+	if boxes := labels.BoxesInHouse(label); len(boxes) > 0 {
+		return boxes
+	}
+	return labels.BoxesInHouse(strings.TrimSuffix(label, localname.HouseConflictSuffix))
+}
+
+// IsCircleHostname reports whether a name is that of a circle or of one of its houses, and not of a site.
+func (r *Registry) IsCircleHostname(name string) bool {
+	if r == nil {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for other, c := range r.hostnames {
+		if _, parent, _ := strings.Cut(other, "."); (other == name || parent == name) && len(r.houseBoxesForHostname(c.circle, other)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// BoxesServingVisitors returns the boxes that serve any name, those of one circle together.
+func (r *Registry) BoxesServingVisitors(now time.Time) (circles [][]ident.BoxID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := map[ident.CircleID][]ident.BoxID{}
+	for _, name := range slices.Sorted(maps.Keys(r.hostnames)) {
+		c := r.hostnames[name]
+		for _, box := range slices.Sorted(maps.Keys(c.expiryByBox)) {
+			if r.isRegistrationActive(c, box, now) && !slices.Contains(all[c.circle], box) {
+				all[c.circle] = append(all[c.circle], box)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		circles = append(circles, all[id])
+	}
+	return circles
+}
+
+// isRegistrationActive reports whether a box serves a name still. Callers hold r.mu.
+func (r *Registry) isRegistrationActive(c *hostnameOwner, box ident.BoxID, now time.Time) bool {
+	return now.Before(c.expiryByBox[box]) && r.tenants[c.circle].roster.IsActive(box)
+}
+
+// circleOf returns the circle that a box belongs to. Callers hold r.mu.
+func (r *Registry) circleOf(box ident.BoxID) (ident.CircleID, bool) {
+	for id, t := range r.tenants {
+		if t.roster.IsActive(box) {
+			return id, true
+		}
+	}
+	return "", false
+}
+
+// isValidHostname reports whether s is a name of the internet in lower case, of two labels or more
+// (RFC 1123 §2.1).
+func isValidHostname(s string) bool {
+	labels := strings.Split(s, ".")
+	return len(s) <= 253 && len(labels) > 1 && !slices.ContainsFunc(labels, func(l string) bool {
+		return l == "" || len(l) > 63 || l[0] == '-' || l[len(l)-1] == '-' ||
+			strings.Trim(l, "abcdefghijklmnopqrstuvwxyz0123456789-_") != ""
+	})
+}

@@ -1,0 +1,225 @@
+package pair
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/roster"
+	"redhen/provision/wire"
+)
+
+// newTestCircleWithAccounts is found with a guide that knows the founder "ada", and accounts of no box
+// called "a" to "z". The real key of each is said to be sealed with its own name.
+func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *testMember) {
+	w, m := newTestCircle(t, at)
+	founder, _ := w.currentRoster().Box(m.key.BoxID())
+	m.Stop()
+	w.circleInfo = func(login string) CircleInfo {
+		g := CircleInfo{KeeperLogins: []string{"ada"}}
+		for _, h := range w.currentRoster().Houses() {
+			g.Houses = append(g.Houses, House{h.ID, h.Name})
+		}
+		switch {
+		case login == "ada":
+			g.Account = &ExistingAccount{ID: founder.Keeper, KeeperKey: founder.KeeperKey, SealedKey: []byte("sealed: ada")}
+		case len(login) == 1:
+			g.Account = &ExistingAccount{ID: ident.AccountID("000000000000000" + login), SealedKey: []byte("sealed: " + login)}
+		}
+		return g
+	}
+	return w, w.startMember(m)
+}
+
+// useExistingAccount makes the joiner come under ada's account, with a key for hers.
+func (j *testJoiner) useExistingAccount(t *testing.T, key ident.Key) {
+	j.app.KeeperName, j.app.Account = "ada", nil
+	j.completeApplication = func(_ context.Context, g CircleInfo, app Application) (Application, ident.Key, error) {
+		if g.Account == nil || string(g.Account.SealedKey) != "sealed: ada" {
+			t.Errorf("guide %+v", g)
+			return app, key, errors.New("not known")
+		}
+		app.Keeper, app.KeeperKey = g.Account.ID, g.Account.KeeperKey
+		return app, key, nil
+	}
+}
+
+// Whose house burnt comes back under the old account, in a new house or beside a box
+// that is there; whoever says yes sees that the password was right.
+func TestJoin_WithExistingAccount(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircleWithAccounts(t, n.AddMachine())
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		j.useExistingAccount(t, testKey(t, 101))
+		done := j.joinAsync(t.Context(), mustIssueTicket(t, m.inviter, TicketOptions{}))
+		p := waitForPendingJoin(t, m)
+		if !p.ExistingKeeper || p.ExistingHouse {
+			t.Errorf("pending %+v", p)
+		}
+		time.Sleep(time.Second)
+		if g := j.lastProgress().CircleInfo; len(g.Houses) != 1 || g.Houses[0].Name != "Oak Street" || !slices.Equal(g.KeeperLogins, []string{"ada"}) {
+			t.Errorf("the joiner is told %+v", g)
+		}
+		if err := m.inviter.Approve(t.Context(), p.Box); err != nil {
+			t.Fatal(err)
+		}
+		j.applyWelcome(t, w, <-done)
+
+		third := newTestJoiner(t, n.AddMachine(), 3, "Elm")
+		third.useExistingAccount(t, testKey(t, 101))
+		complete := third.completeApplication
+		third.completeApplication = func(ctx context.Context, g CircleInfo, app Application) (Application, ident.Key, error) {
+			app.House, app.HouseName = g.Houses[0].ID, g.Houses[0].Name
+			return complete(ctx, g, app)
+		}
+		done = third.joinAsync(t.Context(), mustIssueTicket(t, m.inviter, TicketOptions{}))
+		if p = waitForPendingJoin(t, m); !p.ExistingKeeper || !p.ExistingHouse {
+			t.Errorf("pending %+v", p)
+		}
+		if err := m.inviter.Approve(t.Context(), p.Box); err != nil {
+			t.Fatal(err)
+		}
+		third.applyWelcome(t, w, <-done)
+		if h := w.currentRoster().Houses(); len(h) != 2 {
+			t.Errorf("%d houses, want two with three boxes", len(h))
+		}
+	})
+}
+
+// Without the key of the account, and whatever else somebody says, nobody is asked.
+func TestJoin_ExistingAccountRequiresKeeperKey(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircleWithAccounts(t, n.AddMachine())
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL})
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		j.useExistingAccount(t, testKey(t, 55)) // another key
+		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
+		j.useExistingAccount(t, ident.Key{}) // no signature
+		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
+		j.useExistingAccount(t, testKey(t, 101))
+		j.app.Account = []byte("a new one too")
+		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
+		j.app.Account, j.completeApplication = nil, nil // a keeper of its own, said to be known
+		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
+		j.app.KeeperName = "nobody"
+		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
+		if w.admitCalls != 0 || len(m.inviter.PendingJoins()) != 0 || m.inviter.Tickets()[0].State != TicketOpen {
+			t.Error("that changed something")
+		}
+		wantErr := errors.New("the password is another")
+		j.completeApplication = func(context.Context, CircleInfo, Application) (Application, ident.Key, error) {
+			return Application{}, ident.Key{}, wantErr
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if r := <-j.joinAsync(ctx, tk); !errors.Is(r.err, wantErr) {
+			t.Errorf("got %v, want the joiner's own reason", r.err)
+		}
+	})
+}
+
+// A signature of the keeper's is for one talk: copied into another, it proves nothing.
+func TestKeeperSignature_IsBoundToHandshake(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircleWithAccounts(t, n.AddMachine())
+		key := testKey(t, 101)
+		known := w.circleInfo("ada").Account
+		app := Application{KeeperName: "ada", Keeper: known.ID, KeeperKey: known.KeeperKey}
+		tr := transcript{Inviter: m.Self(), Joiner: testKey(t, 2).BoxID(), JoinerNonce: [16]byte{1}, InviterNonce: [16]byte{2}}
+		a := applicationMessage{Admission: []byte("the admission")}
+		a.KeeperSignature = key.Sign(keeperSignaturePurpose, tr.keeperMessage(a.Admission))
+		if ok, err := m.inviter.verifyKeeper(app, a, tr); !ok || err != nil {
+			t.Errorf("as it should be: %v, %v", ok, err)
+		}
+		for name, change := range map[string]func(*transcript, *applicationMessage){
+			"other box":       func(t *transcript, _ *applicationMessage) { t.Joiner = t.Inviter },
+			"other inviter":   func(t *transcript, _ *applicationMessage) { t.Inviter = t.Joiner },
+			"other talk":      func(t *transcript, _ *applicationMessage) { t.InviterNonce[0]++ },
+			"other admission": func(_ *transcript, a *applicationMessage) { a.Admission = []byte("of another box") },
+			"other purpose": func(_ *transcript, a *applicationMessage) {
+				a.KeeperSignature = key.Sign("redhen roster gone", tr.keeperMessage(a.Admission))
+			},
+		} {
+			s, b := tr, a
+			change(&s, &b)
+			if ok, err := m.inviter.verifyKeeper(app, b, s); ok || asRefusal(err) == nil {
+				t.Errorf("%s: %v, %v", name, ok, err)
+			}
+		}
+	})
+}
+
+// Nobody is told who is there without the ticket's secret, and nobody goes through
+// the accounts with it.
+func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircleWithAccounts(t, n.AddMachine())
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
+		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+			t.Fatal(err)
+		}
+		if code := sendWrongProof(t, j, m, tk); code != CodeWrongProof {
+			t.Errorf("without the secret: code %d, want %d", code, CodeWrongProof)
+		}
+		asker := Joiner{Host: j.Host, Key: j.key, Ticket: tk}
+		ask := func(login string) (CircleInfo, error) {
+			s, err := j.Open(t.Context(), m.Self(), Protocol)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.Reset()
+			asker.Application.KeeperName = login
+			c, tr, err := asker.exchangeHello(s)
+			if err != nil {
+				return CircleInfo{}, err
+			}
+			return asker.requestCircleInfo(s, c, tr, deriveProofKey(tk.Secret))
+		}
+		for _, login := range []string{"nobody", "a", "b", "a", "", "c", "b", "c"} {
+			if g, err := ask(login); err != nil || (g.Account != nil) != (len(login) == 1) {
+				t.Errorf("%q: %+v, %v", login, g, err)
+			}
+		}
+		m.Stop() // what was shown is remembered
+		time.Sleep(time.Second)
+		w.startMember(m)
+		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ask("d"); asRefusal(err) == nil || asRefusal(err).Code != CodeTicketLocked {
+			t.Errorf("the fourth account: %v", err)
+		}
+		if _, err := ask("a"); asRefusal(err) == nil || m.inviter.Tickets()[0].State != TicketLocked {
+			t.Errorf("after it was burnt: %v, %+v", err, m.inviter.Tickets()[0])
+		}
+		if _, err := ask(string(make([]byte, maxLoginLen+1))); asRefusal(err) == nil {
+			t.Errorf("a long login: %v", err)
+		}
+	})
+}
+
+func FuzzGuide(f *testing.F) {
+	f.Add(wire.MustMarshal(CircleInfo{Houses: []House{{"0123456789abcdef", "Oak Street"}}, KeeperLogins: []string{"ada"},
+		Account: &ExistingAccount{ID: "0123456789abcdef", KeeperKey: make([]byte, 32), SealedKey: []byte{1}}}))
+	f.Add([]byte{0xa0})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var g CircleInfo
+		if wire.Unmarshal(b, &g) != nil || g.validate() != nil {
+			return
+		}
+		if len(g.Houses) > p2p.MaxMembers || len(g.KeeperLogins) > p2p.MaxMembers {
+			t.Error("over the limits")
+		}
+		for _, h := range g.Houses {
+			if roster.ValidateName(h.Name) != nil {
+				t.Errorf("house %q", h.Name)
+			}
+		}
+	})
+}

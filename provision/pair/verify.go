@@ -1,0 +1,127 @@
+package pair
+
+import (
+	"crypto/hmac"
+	"crypto/rand"
+	"errors"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/roster"
+	"redhen/provision/wire"
+)
+
+// verifyJoiner sends the challenge, guides who answers it, and checks the application.
+func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessage, from ident.BoxID, s p2p.Stream) (*joinRequest, error) {
+	self := d.cfg.Host.Self()
+	me, _ := state.Box(self)
+	previous, _ := state.Box(from)
+	c := challengeMessage{Circle: state.Circle(), CircleName: state.Name(), InviterName: me.Name, JoinerRev: previous.Rev}
+	if t.GiftRecipient != "" {
+		c.Keeper, c.KeeperKey = me.Keeper, me.KeeperKey
+	}
+	rand.Read(c.Nonce[:]) // never fails
+	tr := transcript{Inviter: self, Joiner: from, JoinerNonce: h.Nonce, InviterNonce: c.Nonce}
+	tr.Role, tr.Body = "inviter", c.encodeWithoutProof()
+	c.Proof = tr.mac(t.ProofKey)
+	if err := wire.Write(s, inviterReply{Challenge: &c}); err != nil {
+		return nil, err
+	}
+	if err := d.sendCircleInfo(t, c, tr, wasAdmitted(state, t, from), s); err != nil {
+		return nil, err
+	}
+	raw, err := wire.ReadFrame(s, maxApplicationSize)
+	if errors.Is(err, wire.ErrTooLarge) {
+		return nil, &RefusalError{CodeMalformed}
+	}
+	if err != nil {
+		return nil, err
+	}
+	var a applicationMessage
+	if err := wire.Unmarshal(raw, &a); err != nil {
+		return nil, &RefusalError{CodeMalformed}
+	}
+	tr.Role, tr.Body = "joiner", append(c.encodeWithoutProof(), a.encodeWithoutProof()...)
+	if !hmac.Equal(tr.mac(t.ProofKey), a.Proof) {
+		return nil, d.recordWrongProof(t.ID)
+	}
+	v, err := d.validateApplication(state, t, c, a, from)
+	if err != nil {
+		return nil, err
+	}
+	v.ExistingKeeper, err = d.verifyKeeper(v.Application, a, tr)
+	return v, err
+}
+
+// recordWrongProof counts a wrong proof, and burns the ticket at the fifth.
+func (d *Inviter) recordWrongProof(id string) error {
+	defer d.notifyChanged()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := d.now()
+	s := d.store.tickets[id]
+	if s.State == TicketUsed {
+		return &RefusalError{CodeWrongProof}
+	}
+	s.WrongProofs++
+	code := CodeWrongProof
+	if s.WrongProofs >= maxWrongProofs {
+		s.State, s.EndedAt, code = TicketLocked, now.UnixMilli(), CodeTicketLocked
+		d.refuseWaiting(id, "", CodeTicketLocked)
+	}
+	if err := d.store.put(s, now); err != nil {
+		return err
+	}
+	return &RefusalError{code}
+}
+
+// validateApplication checks that the signed change says what the application says, and that
+// the circle could take it.
+func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c challengeMessage, a applicationMessage, from ident.BoxID) (*joinRequest, error) {
+	var app Application
+	if err := wire.Unmarshal(a.Body, &app); err != nil || app.validate() != nil {
+		return nil, &RefusalError{CodeMalformed}
+	}
+	if app.Gift && (t.GiftRecipient == "" || app.Keeper != c.Keeper || !app.KeeperKey.Equal(c.KeeperKey)) {
+		return nil, &RefusalError{CodeMalformed} // the giver did not offer to keep it
+	}
+	change, err := roster.Decode(a.Admission)
+	if err != nil {
+		return nil, refusalFromRosterError(err)
+	}
+	body, err := change.AdmitBody()
+	want := wire.MustMarshal(app.admitBody(c, d.cfg.Host.Self(), from))
+	if err != nil || string(wire.MustMarshal(body)) != string(want) || !change.IsSignedBy(from.PublicKey()) {
+		return nil, &RefusalError{CodeMalformed}
+	}
+	if !wasAdmitted(state, t, from) {
+		if _, err := state.Apply(roster.AddSignature(change, d.cfg.Key)); err != nil {
+			return nil, refusalFromRosterError(err)
+		}
+	}
+	return &joinRequest{
+		PendingJoin: PendingJoin{
+			Box: from, TicketID: t.ID, Application: app, WaitingSince: time.Now(),
+			VerificationWords: verificationWords(t.ProofKey, d.cfg.Host.Self(), from), ExistingHouse: app.joinsExistingHouse(state),
+		},
+		admission:  change,
+		decisionCh: make(chan joinDecision, 1),
+	}, nil
+}
+
+// wasAdmitted reports whether the joiner was let in with this ticket and comes for its
+// welcome. When this box was switched off before it could note that the circle had
+// agreed, the roster tells.
+func wasAdmitted(state *roster.State, t ticketRecord, from ident.BoxID) bool {
+	return t.Box == from && (t.State == TicketUsed || t.State == TicketOpen && state.IsActive(from))
+}
+
+// admitBody is the body that inviter and joiner sign.
+func (a Application) admitBody(c challengeMessage, inviter, joiner ident.BoxID) roster.AdmitBody {
+	return roster.AdmitBody{
+		Circle: c.Circle, Inviter: inviter, Box: joiner, Rev: c.JoinerRev, BoxName: a.BoxName,
+		House: a.House, HouseName: a.HouseName, Keeper: a.Keeper, KeeperKey: a.KeeperKey, Time: a.Time,
+		Gift: a.Gift,
+	}
+}

@@ -1,0 +1,108 @@
+package roster
+
+import (
+	"fmt"
+	"testing"
+)
+
+// newCircleWithGift is a circle of n, and a further box that its first box gave to the person next.
+func newCircleWithGift(t testing.TB, n byte) (s *State, giver, friend testMember) {
+	t.Helper()
+	s, giver, friend = newTestCircle(t, n), newTestMember(1), newTestMember(n+1)
+	return mustApply(t, s, NewAdmit(friend.giftBody(s, giver), giver.boxKey, friend.boxKey)), giver, friend
+}
+
+// giftBody is the admission of the person's box, kept by the giver for now.
+func (p testMember) giftBody(s *State, giver testMember) AdmitBody {
+	return withEdits(p.admitBody(s, giver), func(b *AdmitBody) {
+		b.Gift, b.Keeper, b.KeeperKey = true, giver.accountID(), giver.keeperKey.Public()
+	})
+}
+
+func (p testMember) claimGiftBody(s *State) ClaimGiftBody {
+	return ClaimGiftBody{Circle: s.Circle(), Box: p.boxID(), Rev: p.boxIn(s).Rev, Keeper: p.accountID(), KeeperKey: p.keeperKey.Public(), Time: 6_000}
+}
+
+func TestClaimGift_AssignsNewKeeper(t *testing.T) {
+	s, giver, friend := newCircleWithGift(t, 2)
+	if got := friend.boxIn(s); !got.Gift || got.Keeper != giver.accountID() {
+		t.Errorf("before: %+v", got)
+	}
+	if !s.CanSignRemoval(newTestMember(2).keeperKey.Public(), friend.boxID()) || s.CanSignRemoval(giver.keeperKey.Public(), friend.boxID()) {
+		t.Error("before: the giver counts as its keeper, and others may remove it")
+	}
+	claimed := mustApply(t, s, NewClaimGift(friend.claimGiftBody(s), friend.boxKey, friend.keeperKey))
+	if got := friend.boxIn(claimed); got.Gift || got.Keeper != friend.accountID() || got.Rev != uint64(claimed.Len()) || got.Status != StatusActive {
+		t.Errorf("after: %+v", got)
+	}
+	if key, ok := claimed.KeeperKey(friend.accountID()); !ok || !key.Equal(friend.keeperKey.Public()) {
+		t.Error("after: the friend is no keeper")
+	}
+	assertRejected(t, claimed, NewClaimGift(friend.claimGiftBody(claimed), friend.boxKey, friend.keeperKey), ErrKeeperMismatch)
+	other := newTestMember(9)
+	again := withEdits(friend.claimGiftBody(claimed), func(b *ClaimGiftBody) { b.Keeper, b.KeeperKey = other.accountID(), other.keeperKey.Public() })
+	assertRejected(t, claimed, NewClaimGift(again, friend.boxKey, other.keeperKey), ErrKeeperMismatch)
+}
+
+// A member that keeps a box already may get another as a gift.
+func TestClaimGift_AllowsExistingKeeper(t *testing.T) {
+	s, _, friend := newCircleWithGift(t, 2)
+	b := newTestMember(2)
+	body := withEdits(friend.claimGiftBody(s), func(k *ClaimGiftBody) { k.Keeper, k.KeeperKey = b.accountID(), b.keeperKey.Public() })
+	if got := friend.boxIn(mustApply(t, s, NewClaimGift(body, friend.boxKey, b.keeperKey))); got.Keeper != b.accountID() {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestClaimGift_RejectsInvalidChanges(t *testing.T) {
+	s, giver, friend := newCircleWithGift(t, 2)
+	b := newTestMember(2)
+	retired := mustApply(t, s, NewRetire(friend.retireBody(s), friend.boxKey))
+	edited := func(edit func(*ClaimGiftBody)) Change {
+		return NewClaimGift(withEdits(friend.claimGiftBody(s), edit), friend.boxKey, friend.keeperKey)
+	}
+	for name, tt := range map[string]struct {
+		s    *State
+		c    Change
+		want error
+	}{
+		"without the box":       {s, NewClaimGift(friend.claimGiftBody(s), friend.keeperKey), ErrBadSignature},
+		"without the keeper":    {s, NewClaimGift(friend.claimGiftBody(s), friend.boxKey), ErrBadSignature},
+		"the giver signs":       {s, NewClaimGift(friend.claimGiftBody(s), giver.boxKey, friend.keeperKey), ErrBadSignature},
+		"one too many":          {s, NewClaimGift(friend.claimGiftBody(s), friend.boxKey, friend.keeperKey, giver.keeperKey), ErrBadSignature},
+		"a box that is no gift": {s, NewClaimGift(b.claimGiftBody(s), b.boxKey, b.keeperKey), ErrKeeperMismatch},
+		"a box that has left":   {retired, NewClaimGift(friend.claimGiftBody(retired), friend.boxKey, friend.keeperKey), ErrNotActive},
+		"an unknown box":        {s, NewClaimGift(newTestMember(9).claimGiftBody(s), newTestMember(9).boxKey, newTestMember(9).keeperKey), ErrUnknownBoxOrHouse},
+		"an older standing":     {s, edited(func(k *ClaimGiftBody) { k.Rev-- }), ErrStaleRevision},
+		"another circle":        {s, edited(func(k *ClaimGiftBody) { k.Circle = "0123456789abcdef0123456789abcdef" }), ErrWrongCircle},
+		"another's account":     {s, edited(func(k *ClaimGiftBody) { k.Keeper = b.accountID() }), ErrKeeperMismatch},
+		"the box's own key":     {s, edited(func(k *ClaimGiftBody) { k.KeeperKey = friend.boxKey.Public() }), ErrKeeperMismatch},
+		"a box's key":           {s, edited(func(k *ClaimGiftBody) { k.KeeperKey = b.boxKey.Public() }), ErrKeeperMismatch},
+		"no account":            {s, edited(func(k *ClaimGiftBody) { k.Keeper = "" }), ErrMalformed},
+		"time before the epoch": {s, edited(func(k *ClaimGiftBody) { k.Time = -1 }), ErrMalformed},
+	} {
+		t.Run(name, func(t *testing.T) { assertRejected(t, tt.s, tt.c, tt.want) })
+	}
+}
+
+// A gift is kept by whoever's box invites: nobody is made the keeper of a box unasked.
+func TestAdmit_GiftRequiresInvitersKeeper(t *testing.T) {
+	s := newTestCircle(t, 2)
+	b, d := newTestMember(2), newTestMember(4)
+	body := d.giftBody(s, newTestMember(1))
+	body.Inviter = b.boxID()
+	assertRejected(t, s, NewAdmit(body, b.boxKey, d.boxKey), ErrKeeperMismatch)
+	body.Gift = false // a second box of the same keeper, invited by a friend
+	mustApply(t, s, NewAdmit(body, b.boxKey, d.boxKey))
+}
+
+func TestClaimGift_GoldenHead(t *testing.T) {
+	s, _, friend := newCircleWithGift(t, 1)
+	s = mustApply(t, s, NewClaimGift(friend.claimGiftBody(s), friend.boxKey, friend.keeperKey))
+	head := s.Head()
+	if got := fmt.Sprintf("%x", head[:8]); got != goldenGiftHead {
+		t.Errorf("got %s, want %s", got, goldenGiftHead)
+	}
+}
+
+const goldenGiftHead = "794cc70091e8b251"

@@ -1,0 +1,61 @@
+package roster
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"fmt"
+	"slices"
+
+	"redhen/provision/ident"
+)
+
+// RemovalThreshold returns how many keepers must say that a box is gone or stolen.
+func (s *State) RemovalThreshold(b RemoveBody) int {
+	if s == nil {
+		return 1
+	}
+	return s.removalPolicy(s.boxes[b.Box]).threshold
+}
+
+// CanSignRemoval reports whether the keeper of this key has a say in whether the box is gone or stolen.
+func (s *State) CanSignRemoval(key ed25519.PublicKey, box ident.BoxID) bool {
+	b, ok := s.Box(box)
+	return ok && s.removalPolicy(b).allowsSigner(key)
+}
+
+// MergeSignatures unites the signatures of copies of one change, as far as they count
+// now, and returns how many are still missing: Apply takes the result when none
+// is. The error says why no signature would help, or that none counts.
+func (s *State) MergeSignatures(c Change, copies ...Change) (Change, int, error) {
+	b, err := c.decodeAndValidate()
+	if err != nil {
+		return Change{}, 0, err
+	}
+	r, err := b.requiredSigners(s.clone())
+	if err != nil {
+		return Change{}, 0, err
+	}
+	merged := Change{Kind: c.Kind, Body: c.Body}
+	for _, o := range append([]Change{c}, copies...) {
+		if o.Kind != c.Kind || !bytes.Equal(o.Body, c.Body) {
+			return Change{}, 0, fmt.Errorf("%w: signatures of different changes", ErrMalformed)
+		}
+		for _, sig := range o.Sigs {
+			if r.allowsSigner(sig.Key) && o.isValidSignature(sig) && r.hasRoomFor(merged.Sigs, sig.Key) {
+				merged.Sigs = insertSignature(merged.Sigs, sig)
+			}
+		}
+	}
+	if len(merged.Sigs) == 0 {
+		return Change{}, 0, fmt.Errorf("%w: none counts", ErrBadSignature)
+	}
+	return merged, r.numMissing(merged.Sigs), nil
+}
+
+func insertSignature(sigs []Signature, s Signature) []Signature {
+	i, found := slices.BinarySearchFunc(sigs, s, compareBySigner)
+	if found {
+		return sigs
+	}
+	return slices.Insert(sigs, i, s)
+}

@@ -1,0 +1,65 @@
+package roster
+
+import (
+	"cmp"
+	"slices"
+	"testing"
+)
+
+// newSignedSplit has the boxes of some people go, by the word of some.
+func newSignedSplit(s *State, voluntary bool, leaving []byte, signers ...byte) Change {
+	body := SplitBody{Circle: s.Circle(), Voluntary: voluntary, Time: 7_000}
+	for _, n := range leaving {
+		body.Boxes = append(body.Boxes, BoxRevision{newTestMember(n).boxID(), newTestMember(n).boxIn(s).Rev})
+	}
+	slices.SortFunc(body.Boxes, func(a, b BoxRevision) int { return cmp.Compare(a.Box, b.Box) })
+	c := NewSplit(body)
+	for _, n := range signers {
+		c = AddSignature(c, newTestMember(n).keeperKey)
+	}
+	return c
+}
+
+func TestSplit_RequiredSigners(t *testing.T) {
+	two, four := newTestCircle(t, 2), newTestCircle(t, 4)
+	lost := mustApply(t, two, NewDeclareLost(newTestMember(2).removeBody(two), newTestMember(1).keeperKey))
+	stolen := mustApply(t, two, NewDeclareStolen(newTestMember(2).removeBody(two), newTestMember(1).keeperKey))
+	for _, tt := range []struct {
+		name             string
+		s                *State
+		voluntary        bool
+		leaving, signers []byte
+		want             error
+	}{
+		{"those who go", four, true, []byte{3, 4}, []byte{3, 4}, nil},
+		{"one takes another along", four, true, []byte{3, 4}, []byte{3}, ErrBadSignature},
+		{"others in their name", four, true, []byte{3, 4}, []byte{1, 2}, ErrBadSignature},
+		{"two others", four, false, []byte{3, 4}, []byte{1, 2}, nil},
+		{"one of each side", four, false, []byte{3, 4}, []byte{1, 3}, ErrBadSignature},
+		{"one against all", four, false, []byte{2, 3, 4}, []byte{1}, ErrBadSignature},
+		{"the other of two", two, false, []byte{2}, []byte{1}, nil},
+		{"everybody", two, true, []byte{1, 2}, []byte{1, 2}, ErrLastBox},
+		{"nobody", two, true, nil, []byte{1}, ErrMalformed},
+		{"one box twice", four, true, []byte{2, 2}, []byte{2}, ErrMalformed},
+		{"a stranger", two, false, []byte{3}, []byte{1}, ErrUnknownBoxOrHouse},
+		{"one that was called gone", lost, false, []byte{2}, []byte{1}, nil},
+		{"by a word that counts no more", lost, true, []byte{2}, []byte{2}, ErrNotActive},
+		{"one that was stolen", stolen, false, []byte{2}, []byte{1}, ErrBoxStolen},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			change := newSignedSplit(tt.s, tt.voluntary, tt.leaving, tt.signers...)
+			if tt.want != nil {
+				assertRejected(t, tt.s, change, tt.want)
+				return
+			}
+			s := mustApply(t, tt.s, change)
+			for _, n := range tt.leaving {
+				if got := newTestMember(n).boxIn(s); got.Status != StatusSplitOff || !got.Status.IsLockedOut() || got.Until != 7_000 {
+					t.Errorf("got %+v", got)
+				}
+				s = mustApply(t, s, newSignedAdmit(s, newTestMember(n), newTestMember(1))) // friends may be invited again
+			}
+			assertRejected(t, s, change, ErrStaleRevision)
+		})
+	}
+}

@@ -1,0 +1,199 @@
+package roster
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+
+	"redhen/provision/ident"
+	"redhen/provision/wire"
+)
+
+// Encode returns the one encoding of c, as it is stored, sent and chained.
+func Encode(c Change) []byte { return wire.MustMarshal(c) }
+
+// Decode reads one change, refusing what Check refuses and any encoding but Encode's.
+func Decode(b []byte) (Change, error) {
+	if len(b) > MaxChangeSize {
+		return Change{}, fmt.Errorf("%w: %d bytes", ErrMalformed, len(b))
+	}
+	var c Change
+	if err := wire.Unmarshal(b, &c); err != nil {
+		return Change{}, fmt.Errorf("%w: %v", ErrMalformed, err)
+	}
+	if err := Validate(c); err != nil {
+		return Change{}, err
+	}
+	if !bytes.Equal(Encode(c), b) {
+		return Change{}, fmt.Errorf("%w: not in its one encoding", ErrMalformed)
+	}
+	return c, nil
+}
+
+// Validate looks at the form of a lone change: limits, names, identifiers, order of
+// signatures. It verifies no signature; Apply does, by the state it applies to.
+func Validate(c Change) error {
+	_, err := c.decodeAndValidate()
+	return err
+}
+
+func (c Change) decodeAndValidate() (changeBody, error) {
+	b, err := c.decodeBody()
+	if err != nil {
+		return nil, err
+	}
+	if err := b.validate(); err != nil {
+		return nil, err
+	}
+	if len(c.Sigs) == 0 {
+		return nil, fmt.Errorf("%w: no signature", ErrBadSignature)
+	}
+	if len(c.Sigs) > MaxSignatures {
+		return nil, fmt.Errorf("%w: %d signatures", ErrMalformed, len(c.Sigs))
+	}
+	for i, s := range c.Sigs {
+		if len(s.Key) != ed25519.PublicKeySize || len(s.Sig) != ed25519.SignatureSize {
+			return nil, fmt.Errorf("%w: signature of a wrong size", ErrMalformed)
+		}
+		if i > 0 && compareBySigner(c.Sigs[i-1], s) >= 0 {
+			return nil, fmt.Errorf("%w: signatures are not in the order of their keys", ErrMalformed)
+		}
+	}
+	if n := len(Encode(c)); n > MaxChangeSize {
+		return nil, fmt.Errorf("%w: %d bytes", ErrMalformed, n)
+	}
+	return b, nil
+}
+
+func (b CreateCircleBody) validate() error {
+	return firstError(
+		ValidateName(b.CircleName), ValidateName(b.BoxName), ValidateName(b.HouseName),
+		validateBoxID(b.Box), validateHouseID(b.House), validateKeeper(b.Box, b.Keeper, b.KeeperKey), validateTime(b.Time),
+	)
+}
+
+func (b AdmitBody) validate() error {
+	err := firstError(
+		validateCircleID(b.Circle), validateBoxID(b.Inviter), validateBoxID(b.Box), ValidateName(b.BoxName),
+		validateHouseID(b.House), validateKeeper(b.Box, b.Keeper, b.KeeperKey), validateTime(b.Time),
+	)
+	if err == nil && b.HouseName != "" {
+		err = ValidateName(b.HouseName)
+	}
+	if err == nil && b.Box == b.Inviter {
+		err = fmt.Errorf("%w: a box invites itself", ErrMalformed)
+	}
+	return err
+}
+
+func (b RenameBody) validate() error {
+	if (b.Box == "") == (b.House == "") {
+		return fmt.Errorf("%w: rename of not exactly one box or house", ErrMalformed)
+	}
+	err := firstError(validateCircleID(b.Circle), ValidateName(b.Name), validateTime(b.Time))
+	switch {
+	case err != nil:
+		return err
+	case b.Box != "":
+		return validateBoxID(b.Box)
+	default:
+		return validateHouseID(b.House)
+	}
+}
+
+func (b ClaimGiftBody) validate() error {
+	return firstError(validateCircleID(b.Circle), validateBoxID(b.Box), validateKeeper(b.Box, b.Keeper, b.KeeperKey), validateTime(b.Time))
+}
+
+func (b RetireBody) validate() error {
+	return validateDeparture(b.Circle, b.Box, b.Replacement, b.Time)
+}
+
+func (b boxRemoval) validate() error {
+	return validateDeparture(b.Circle, b.Box, b.Replacement, b.Time)
+}
+
+func validateDeparture(c ident.CircleID, box, replacement ident.BoxID, time int64) error {
+	err := firstError(validateCircleID(c), validateBoxID(box), validateTime(time))
+	if err == nil && replacement != "" {
+		err = validateBoxID(replacement)
+	}
+	return err
+}
+
+// ValidateName says whether a circle, a house or a box may be called s: 1 to MaxNameLen
+// bytes of printable Unicode (no control or invisible characters) in
+// normalization form C, no space at either end.
+func ValidateName(s string) error {
+	ok := s != "" && len(s) <= MaxNameLen && utf8.ValidString(s) && norm.NFC.IsNormalString(s) &&
+		strings.TrimSpace(s) == s && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+	if !ok {
+		return ErrInvalidName
+	}
+	return nil
+}
+
+// NormalizeName returns a name as ValidateName wants it, from what keyboards make: a Mac writes letters
+// and their accents apart, a Japanese one wide spaces, and a Persian one signs that nobody
+// sees. What is wrong otherwise stays for ValidateName to refuse.
+func NormalizeName(typed string) string {
+	return norm.NFC.String(strings.Map(func(r rune) rune {
+		switch {
+		case unicode.Is(unicode.Zs, r):
+			return ' '
+		case unicode.Is(unicode.Cf, r):
+			return -1
+		}
+		return r
+	}, typed))
+}
+
+func validateBoxID(id ident.BoxID) error {
+	pub := id.PublicKey()
+	if pub == nil || ident.BoxIDFromPublicKey(pub) != id {
+		return fmt.Errorf("%w: not the name of a box", ErrMalformed)
+	}
+	return nil
+}
+
+func validateHouseID(id ident.HouseID) error     { return validateHexID("house", string(id), 16) }
+func validateCircleID(id ident.CircleID) error   { return validateHexID("circle", string(id), 32) }
+func validateAccountID(id ident.AccountID) error { return validateHexID("keeper", string(id), 16) }
+
+func validateHexID(what, s string, n int) error {
+	if len(s) != n || strings.Trim(s, "0123456789abcdef") != "" {
+		return fmt.Errorf("%w: not the name of a %s", ErrMalformed, what)
+	}
+	return nil
+}
+
+func validateKeeper(box ident.BoxID, keeper ident.AccountID, key ed25519.PublicKey) error {
+	if len(key) != ed25519.PublicKeySize {
+		return fmt.Errorf("%w: keeper's key of %d bytes", ErrMalformed, len(key))
+	}
+	if bytes.Equal(key, box.PublicKey()) {
+		return fmt.Errorf("%w: keeper's key is the box's", ErrKeeperMismatch)
+	}
+	return validateAccountID(keeper)
+}
+
+func validateTime(ms int64) error {
+	if ms < 0 || ms > maxTimestamp {
+		return fmt.Errorf("%w: time %d", ErrMalformed, ms)
+	}
+	return nil
+}
+
+func firstError(errs ...error) error {
+	for _, err := range errs {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

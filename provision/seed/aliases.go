@@ -1,0 +1,105 @@
+package seed
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+)
+
+// The words of redhen.toml, each with what people call it as well. Spaces, hyphens, signs
+// and capitals do not count, and one wrong letter of a longer word is forgiven.
+
+var topLevelKeyAliases = sync.OnceValue(func() map[string]string {
+	return parseAliases(`version
+		circle kreis circlename
+		house haus home housename hausname
+		box boxname hostname
+		keeper owner login user username person besitzer benutzer benutzername
+		password passwort kennwort keeperpassword
+		ticket invite einladung
+		ways
+		claim_hash claim
+		time_zone zeitzone tz
+		country land
+		setup_password
+		wifi wlan wifis network networks netzwerk
+		reset
+		seen
+		gift
+		kept_days`)
+})
+
+var wifiKeyAliases = sync.OnceValue(func() map[string]string {
+	return parseAliases(`ssid name wifi wlan network netzwerk netz wifiname wlanname networkname netzwerkname wifissid wlanssid
+		ssid_hex
+		passphrase password pass key psk passwort kennwort passwd pw wifipassword wlanpasswort wifikey wifipass networkkey networkpassword schluessel schlüssel netzwerkschlüssel wpakey wpapassword wifipassphrase wlanschlüssel wlankennwort wlannetzwerkschlüssel
+		pmk
+		hidden versteckt verborgen
+		country land`)
+})
+
+var resetKeyAliases = sync.OnceValue(func() map[string]string { return parseAliases("wanted\npassword passwort kennwort") })
+
+// parseAliases reads lines of spellings: the first is the word itself.
+func parseAliases(list string) map[string]string {
+	all := map[string]string{}
+	for line := range strings.Lines(list) {
+		spellings := strings.Fields(line)
+		for _, s := range spellings {
+			all[normalizeKey(s)] = spellings[0]
+		}
+	}
+	return all
+}
+
+// normalizeKey keeps letters and digits, in lower case.
+func normalizeKey(s string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, s)
+}
+
+// matchKey returns the word that somebody meant; empty when it is none of them, or may be two.
+func matchKey(typed string, aliases map[string]string) string {
+	typed = normalizeKey(typed)
+	if word := aliases[typed]; word != "" {
+		return word
+	}
+	match := ""
+	for _, alias := range slices.Sorted(maps.Keys(aliases)) {
+		if !isOneTypoApart(typed, alias) {
+			continue
+		}
+		if match != "" && match != aliases[alias] {
+			return ""
+		}
+		match = aliases[alias]
+	}
+	return match
+}
+
+// isOneTypoApart reports whether two words of five letters or more differ by one letter: another
+// one, one missing or too many, or two that changed places.
+func isOneTypoApart(a, b string) bool {
+	x, y := []rune(a), []rune(b)
+	if len(x) > len(y) {
+		x, y = y, x
+	}
+	if len(x) < 4 || len(y) < 5 || len(y)-len(x) > 1 {
+		return false
+	}
+	i := 0
+	for i < len(x) && x[i] == y[i] {
+		i++
+	}
+	if len(x) < len(y) {
+		return slices.Equal(x[i:], y[i+1:])
+	}
+	return i == len(x) || slices.Equal(x[i+1:], y[i+1:]) ||
+		i+1 < len(x) && x[i] == y[i+1] && x[i+1] == y[i] && slices.Equal(x[i+2:], y[i+2:])
+}

@@ -1,0 +1,257 @@
+package seed
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/BurntSushi/toml"
+)
+
+// FormatVersion is the version of redhen.toml that Render writes. A file that says a
+// higher one is read as far as it is understood.
+const FormatVersion = 1
+
+// EncodeTOML returns the seed as a redhen.toml, secrets included. Parsing it gives an
+// equal seed.
+func EncodeTOML(s Seed) []byte { return encodeRecord(storedRecord{Seed: s}) }
+
+// ParseRedhenTOML reads a redhen.toml.
+func ParseRedhenTOML(content []byte) (Seed, []Problem) {
+	return parseWith(settingsFile, content, func(b []byte, p *problemList) Seed { return readRecord(b, p).Seed })
+}
+
+// settingsFile is our own format, and settingsHeader how it begins.
+const (
+	settingsFile   = "redhen.toml"
+	settingsHeader = "# Settings of a redhen box, read when it starts. Lines that begin with # mean nothing."
+)
+
+// storedRecord is what lies on the data side: the seed, and the SHA-256 of each file
+// that was taken over but could not be wiped.
+type storedRecord struct {
+	Seed
+	fileChecksums   map[string]string
+	daysSinceImport int // for which the box has run since a file was taken over
+}
+
+// tomlDocument is redhen.toml in the order in which it is written.
+type tomlDocument struct {
+	Version         int               `toml:"version"`
+	Circle          string            `toml:"circle,omitempty"`
+	House           string            `toml:"house,omitempty"`
+	Box             string            `toml:"box,omitempty"`
+	Keeper          string            `toml:"keeper,omitempty"`
+	Password        string            `toml:"password,omitempty"`
+	Ticket          string            `toml:"ticket,omitempty"`
+	Routes          []string          `toml:"ways,omitempty"`
+	ClaimHash       string            `toml:"claim_hash,omitempty"`
+	TimeZone        string            `toml:"time_zone,omitempty"`
+	Country         string            `toml:"country,omitempty"`
+	HotspotPassword string            `toml:"setup_password,omitempty"`
+	ClaimBlocked    bool              `toml:"gift,omitempty"`
+	DaysSinceImport int               `toml:"kept_days,omitzero"`
+	Wifi            []tomlWifiEntry   `toml:"wifi,omitempty"`
+	Reset           map[string]any    `toml:"reset,omitempty"`
+	FileChecksums   map[string]string `toml:"seen,omitempty"`
+}
+
+type tomlWifiEntry struct {
+	SSID       string `toml:"ssid,omitempty"`
+	SSIDHex    string `toml:"ssid_hex,omitempty"`
+	Passphrase string `toml:"passphrase,omitempty"`
+	PMK        string `toml:"pmk,omitempty"`
+	Hidden     bool   `toml:"hidden,omitempty"`
+	Country    string `toml:"country,omitempty"`
+}
+
+func encodeRecord(r storedRecord) []byte {
+	o := tomlDocument{
+		Version: FormatVersion, Circle: r.CircleName, House: r.HouseName, Box: r.BoxName, Keeper: r.KeeperLogin, Password: string(r.KeeperPassword), Ticket: string(r.Ticket),
+		ClaimHash: r.ClaimHash, TimeZone: r.TimeZone, Country: r.Country, HotspotPassword: string(r.HotspotPassword), ClaimBlocked: r.ClaimBlocked, DaysSinceImport: r.daysSinceImport, FileChecksums: r.fileChecksums,
+	}
+	for _, w := range r.Routes {
+		o.Routes = append(o.Routes, w.String())
+	}
+	for _, w := range r.Wifi {
+		t := tomlWifiEntry{SSID: w.SSID, Passphrase: string(w.Passphrase), PMK: string(w.PMK), Hidden: w.Hidden, Country: w.Country}
+		if !utf8.ValidString(w.SSID) || strings.ContainsAny(w.SSID, escapedControlChars) {
+			t.SSID, t.SSIDHex = "", hex.EncodeToString([]byte(w.SSID))
+		}
+		o.Wifi = append(o.Wifi, t)
+	}
+	if r.PasswordReset.Requested {
+		o.Reset = map[string]any{"wanted": true}
+		if r.PasswordReset.NewPassword != "" {
+			o.Reset["password"] = string(r.PasswordReset.NewPassword)
+		}
+	}
+	var b bytes.Buffer
+	b.WriteString(settingsHeader + "\n")
+	e := toml.NewEncoder(&b)
+	e.Indent = ""
+	if err := e.Encode(o); err != nil {
+		panic(fmt.Sprintf("seed: %v", err)) // outline holds nothing that TOML cannot say
+	}
+	return b.Bytes()
+}
+
+func readRecord(b []byte, p *problemList) (r storedRecord) {
+	t, ok := parseLenientTOML(b, p, true)
+	if !ok {
+		return r
+	}
+	t.assignTopLevelPassword()
+	if v, _ := t.take("version"); v.text != "" {
+		if n, err := strconv.Atoi(v.text); err == nil && n > FormatVersion {
+			p.add(Problem{Line: v.line, Code: CodeNewerVersion})
+		}
+	}
+	if days, _ := t.take("kept_days"); days.text != "" {
+		r.daysSinceImport, _ = strconv.Atoi(days.text)
+	}
+	t.takeBool("gift", &r.ClaimBlocked)
+	ticket, claimHash := t.values["ticket"], t.values["claim_hash"]
+	t.takeString("circle", checkName, &r.CircleName)
+	t.takeString("house", checkName, &r.HouseName)
+	t.takeString("box", checkName, &r.BoxName)
+	t.takeString("keeper", checkLogin, &r.KeeperLogin)
+	t.takeString("password", checkKeeperPassword, (*string)(&r.KeeperPassword))
+	t.takeString("ticket", checkTicket, (*string)(&r.Ticket))
+	r.Routes = t.takeRoutes()
+	t.takeString("claim_hash", checkSHA256Hex, &r.ClaimHash)
+	t.takeString("time_zone", checkTimeZone, &r.TimeZone)
+	t.takeString("country", checkCountry, &r.Country)
+	t.takeString("setup_password", checkHotspotPassword, (*string)(&r.HotspotPassword))
+	networks := t.takeNetworks()
+	for _, reset := range t.takeTables("reset") {
+		reset.takeBool("wanted", &r.PasswordReset.Requested)
+		reset.takeString("password", checkKeeperPassword, (*string)(&r.PasswordReset.NewPassword))
+		reset.reportUnknownKeys()
+	}
+	r.fileChecksums = t.takeFileChecksums()
+	r.ClaimBlocked = r.ClaimBlocked || r.Ticket == "" && ticket.text != "" || r.ClaimHash == "" && (claimHash.text != "" || t.hasUnrecognizedToken())
+	t.reportUnknownKeys()
+	for _, n := range networks {
+		if n.Open() && p.hasStrayLineBetween(n.startLine, n.endLine) {
+			p.addLostSetting(Problem{Line: n.startLine, Network: n.SSID, Code: CodePasswordUnrecognized})
+			continue
+		}
+		r.addWifi(n.Wifi, p, n.startLine)
+	}
+	return r
+}
+
+// wifiWithLines is a network, and the lines from its first up to that of the next one.
+type wifiWithLines struct {
+	Wifi
+	startLine, endLine int
+}
+
+// takeNetworks takes those that can be read.
+func (t *tomlTable) takeNetworks() (all []wifiWithLines) {
+	for _, w := range t.takeTables("wifi") {
+		if last := len(all) - 1; last >= 0 && w.has("ssid") {
+			all[last].endLine = min(all[last].endLine, w.line)
+		}
+		to := math.MaxInt
+		if w.inline {
+			to = w.line
+		}
+		if n, ok := readWifi(w, "passphrase"); ok {
+			all = append(all, wifiWithLines{n, w.line, to})
+		}
+		w.reportUnknownKeys()
+	}
+	return all
+}
+
+// hasUnrecognizedToken reports whether a line that nobody knows looks like a ticket or the hash of a
+// code.
+func (t *tomlTable) hasUnrecognizedToken() bool {
+	for _, v := range t.values {
+		if looksLikeToken(v.text) {
+			return true
+		}
+	}
+	return t.badLineHasToken
+}
+
+func looksLikeToken(s string) bool { return len(s) >= 40 && !strings.Contains(s, " ") }
+
+// readWifi reads a network of redhen.toml or of rpi-preseed.toml, which differ in
+// the word for the password.
+func readWifi(t *tomlTable, passwordKey string) (w Wifi, ok bool) {
+	t.takeString("ssid", checkSSID, &w.SSID)
+	var raw string
+	if t.takeString("ssid_hex", checkTextLength, &raw); raw != "" {
+		b, err := hex.DecodeString(raw)
+		if s, code := checkSSID(string(b)); err != nil || code != "" {
+			t.problems.addLostSetting(Problem{Line: t.line, Code: CodeInvalidHexSSID})
+		} else {
+			w.SSID = s
+		}
+	}
+	ok = t.takeWifiPassword(passwordKey, &w)
+	ok = t.takeWifiPassword("pmk", &w) && ok
+	t.takeBool("hidden", &w.Hidden)
+	t.takeString("country", checkCountry, &w.Country)
+	switch {
+	case w.SSID == "":
+		t.problems.addLostSetting(Problem{Line: t.line, Code: CodeMissingSSID})
+		return w, false
+	case ok && w.Open() && t.useAliases && (t.hasBadLine || len(t.values) > 0): // the line that is not understood may be the password
+		t.problems.addLostSetting(Problem{Line: t.line, Network: w.SSID, Code: CodePasswordUnrecognized})
+		return w, false
+	}
+	return w, ok
+}
+
+// takeRoutes reads the list of ways. One that cannot be read costs none of the others.
+func (t *tomlTable) takeRoutes() (all []Route) {
+	v, present := t.take("ways")
+	list, isList := v.composite.([]any)
+	if present && !isList && !v.missing {
+		t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeWrongType})
+	}
+	for i, x := range list {
+		if i == MaxRoutes {
+			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeTooManyRoutes, N: MaxRoutes})
+			break
+		}
+		text, _ := x.(string)
+		w, ok := parseRoute(text)
+		if !ok {
+			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeInvalidRoute, N: i + 1})
+			continue
+		}
+		all = append(all, w)
+	}
+	return all
+}
+
+func (t *tomlTable) takeFileChecksums() map[string]string {
+	m := map[string]string{}
+	for _, seen := range t.takeTables("seen") {
+		for _, name := range slices.Sorted(maps.Keys(seen.values)) {
+			var sum string
+			if seen.takeString(name, checkSHA256Hex, &sum); sum != "" && len(m) < 2*len(knownFormats()) {
+				m[name] = sum
+			}
+		}
+	}
+	return m
+}
+
+func checkTextLength(s string) (string, ProblemCode) {
+	if len(s) > maxTextLen {
+		return "", CodeTextTooLong
+	}
+	return s, ""
+}

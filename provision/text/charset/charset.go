@@ -1,0 +1,218 @@
+// Package charset tells in which code an old text is written, and reads it: what Notepad
+// wrote before Windows knew UTF-8, and what phones and computers in Asia, Russia and
+// Greece did. Nobody says it with the file; it has to be seen by what makes sense.
+package charset
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gogs/chardet"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/japanese"
+	"golang.org/x/text/encoding/korean"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/traditionalchinese"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+)
+
+// Encoding is one way to write letters in bytes.
+type Encoding struct {
+	// Name is what browsers call it (WHATWG Encoding Standard), or else IANA: "windows-1252".
+	Name string
+	// HasBOM tells that the text begins with a mark of its coding, by which browsers go first.
+	HasBOM bool
+
+	codec         encoding.Encoding // nil: UTF-8
+	rarityPenalty float64           // what speaks against it from the start
+	languages     []languageProfile // with Latin letters, that are written in it
+}
+
+// Bounds of how much of a text is looked at, in bytes: for what cannot be UTF-8, and for
+// what makes sense in which coding.
+const (
+	maxDetectBytes = 32 << 10
+	maxSampleBytes = 4 << 10
+)
+
+// Detect tells the coding of a text by all of it, or by its first 32 KiB, which may end within a letter.
+func Detect(text []byte) Encoding {
+	text = text[:min(len(text), maxDetectBytes)]
+	switch {
+	case bytes.HasPrefix(text, []byte("\xef\xbb\xbf")):
+		return Encoding{Name: "utf-8", HasBOM: true}
+	case bytes.HasPrefix(text, []byte("\xff\xfe\x00\x00")):
+		return Encoding{Name: "utf-32le", HasBOM: true, codec: utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)}
+	case bytes.HasPrefix(text, []byte("\xff\xfe")):
+		return Encoding{Name: "utf-16le", HasBOM: true, codec: unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)}
+	case bytes.HasPrefix(text, []byte("\xfe\xff")):
+		return Encoding{Name: "utf-16be", HasBOM: true, codec: unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)}
+	case bytes.Contains(text, []byte("\x1b$")) && !bytes.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf }):
+		return Encoding{Name: "iso-2022-jp", codec: japanese.ISO2022JP}
+	}
+	if c, ok := detectUTF16(text); ok {
+		return c
+	}
+	if isUTF8(text) {
+		return Encoding{Name: "utf-8"}
+	}
+	return mostLikelyEncoding(sampleLines(text))
+}
+
+// sampleLines is some lines that say most: with letters that ASCII has not. In none of the
+// codings is the end of a line a part of a letter.
+func sampleLines(text []byte) (lines []byte) {
+	for line := range bytes.Lines(text) {
+		if countNonASCII(line) > 0 {
+			lines = append(lines, line[:min(len(line), maxSampleBytes)]...)
+		}
+		if len(lines) >= maxSampleBytes {
+			break
+		}
+	}
+	return lines
+}
+
+// Decode returns the text, which is in this coding, without its mark. What cannot be read is
+// "\ufffd"; the beginning of a letter at the end is left out.
+func (c Encoding) Decode(text []byte) string {
+	return strings.TrimSuffix(c.decodeRaw(text), "\ufffd")
+}
+
+// decodeRaw keeps what the beginning of a letter at the end looks like: it speaks against a coding.
+func (c Encoding) decodeRaw(text []byte) string {
+	if c.codec == nil {
+		return strings.ToValidUTF8(string(bytes.TrimPrefix(trimPartialRune(text), []byte("\xef\xbb\xbf"))), "\ufffd")
+	}
+	b, err := c.codec.NewDecoder().Bytes(text)
+	if err != nil {
+		b = trimPartialRune(text)
+	}
+	return strings.TrimPrefix(strings.ToValidUTF8(string(b), "\ufffd"), "\ufeff")
+}
+
+// trimPartialRune cuts the beginning of a letter off the end.
+func trimPartialRune(text []byte) []byte {
+	for i := 1; i <= min(3, len(text)); i++ {
+		if b := text[len(text)-i]; utf8.RuneStart(b) {
+			if !utf8.FullRune(text[len(text)-i:]) {
+				return text[:len(text)-i]
+			}
+			break
+		}
+	}
+	return text
+}
+
+// isUTF8 lets a text end within a letter, unless that would be its only one beyond ASCII
+// and nobody cut it: the "é" of an old "Café" looks like the beginning of one.
+func isUTF8(text []byte) bool {
+	complete := trimPartialRune(text)
+	return utf8.Valid(complete) && (len(complete) == len(text) || len(text) == maxDetectBytes || countNonASCII(complete) > 0)
+}
+
+// detectUTF16 finds UTF-16 without a mark: one byte of each letter of an alphabet is less than any
+// that a text has otherwise.
+func detectUTF16(text []byte) (Encoding, bool) {
+	var low [2]int
+	for i, b := range text {
+		if b < '\a' {
+			low[i%2]++
+		}
+	}
+	switch threshold := len(text) / 6; {
+	case low[1] > threshold && low[1] > 4*low[0]:
+		return Encoding{Name: "utf-16le", codec: unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)}, true
+	case low[0] > threshold && low[0] > 4*low[1]:
+		return Encoding{Name: "utf-16be", codec: unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)}, true
+	}
+	return Encoding{}, false
+}
+
+// candidateEncodings are the codings of people who write; the first of equals counts.
+func candidateEncodings() []Encoding {
+	return []Encoding{
+		{Name: "windows-1252", codec: charmap.Windows1252, languages: westernLanguages()},
+		{Name: "iso-8859-15", codec: charmap.ISO8859_15, rarityPenalty: 1, languages: westernLanguages()},
+		{Name: "windows-1250", codec: charmap.Windows1250, rarityPenalty: 0.1, languages: centralEuropeanLanguages()},
+		{Name: "iso-8859-2", codec: charmap.ISO8859_2, rarityPenalty: 0.5, languages: centralEuropeanLanguages()},
+		{Name: "windows-1254", codec: charmap.Windows1254, rarityPenalty: 0.1, languages: turkishLanguages()},
+		{Name: "windows-1257", codec: charmap.Windows1257, rarityPenalty: 0.5, languages: balticLanguages()},
+		{Name: "windows-1251", codec: charmap.Windows1251},
+		{Name: "koi8-u", codec: charmap.KOI8U},
+		{Name: "ibm866", codec: charmap.CodePage866},
+		{Name: "windows-1253", codec: charmap.Windows1253},
+		{Name: "windows-1255", codec: charmap.Windows1255},
+		{Name: "windows-1256", codec: charmap.Windows1256},
+		{Name: "windows-874", codec: charmap.Windows874},
+		{Name: "macintosh", codec: charmap.Macintosh, rarityPenalty: 1, languages: westernLanguages()},
+		{Name: "ibm850", codec: charmap.CodePage850, rarityPenalty: 1, languages: westernLanguages()},
+		{Name: "gb18030", codec: simplifiedchinese.GB18030},
+		{Name: "big5", codec: traditionalchinese.Big5},
+		{Name: "shift_jis", codec: japanese.ShiftJIS},
+		{Name: "euc-jp", codec: japanese.EUCJP},
+		{Name: "euc-kr", codec: korean.EUCKR},
+	}
+}
+
+// mostLikelyEncoding reads the text in each coding, and takes the one in which it makes most sense.
+func mostLikelyEncoding(text []byte) Encoding {
+	list := candidateEncodings()
+	best, bestScore := list[0], -1e9
+	hints := icuConfidence(text)
+	hintWeight := 0.006 * float64(countNonASCII(text))
+	if len(text) < 20 {
+		hintWeight = 0 // statistics need some words
+	}
+	for _, c := range list {
+		decoded := c.decodeRaw(text)
+		score := plausibilityScore(decoded) + bestLanguageScore(decoded, c.languages) - c.rarityPenalty + hintWeight*hints[encodingFamily(c.Name)]
+		if score > bestScore {
+			best, bestScore = c, score
+		}
+	}
+	return best
+}
+
+// countNonASCII counts the bytes that ASCII has not.
+func countNonASCII(text []byte) (n int) {
+	for _, b := range text {
+		if b >= utf8.RuneSelf {
+			n++
+		}
+	}
+	return n
+}
+
+// encodingFamily joins the codings of Latin letters that differ in few places.
+func encodingFamily(name string) string {
+	switch name = strings.ToLower(name); name {
+	case "iso-8859-1":
+		return "windows-1252"
+	case "iso-8859-2":
+		return "windows-1250"
+	case "iso-8859-9":
+		return "windows-1254"
+	}
+	return name
+}
+
+// icuConfidence asks the statistics of ICU which languages with Latin letters it looks like: 0 to
+// 100 for each family.
+func icuConfidence(text []byte) map[string]float64 {
+	hints := map[string]float64{}
+	all, err := chardet.NewTextDetector().DetectAll(text)
+	if err != nil {
+		return hints
+	}
+	for _, r := range all {
+		if f := encodingFamily(r.Charset); slices.Contains([]string{"windows-1252", "windows-1250", "windows-1254"}, f) {
+			hints[f] = max(hints[f], float64(r.Confidence))
+		}
+	}
+	return hints
+}

@@ -1,0 +1,182 @@
+package ticket
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"encoding/base32"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"net/netip"
+	"strings"
+	"unicode"
+
+	"redhen/provision/ident"
+)
+
+// A ticket in bytes: version, key of the inviter (32), secret (16), addresses,
+// relay, CRC-32C of all before it (4, big-endian). An address is a mark, the IP
+// and the port; the relay is a mark, its key, the IP and the port. Later versions
+// keep the first byte and the CRC.
+const (
+	tagIPv4        = 0x04
+	tagIPv6        = 0x06
+	tagRelay       = 0x10 // or-ed with one of the above
+	headerSize     = 1 + ed25519.PublicKeySize + len(Secret{})
+	crcSize        = 4
+	minEncodedSize = headerSize + crcSize
+	maxInputLen    = 4096 // bytes of text that Parse looks at
+)
+
+// textEncoding has no padding: '=' is not in the alphabet of compact QR codes.
+func textEncoding() *base32.Encoding { return base32.StdEncoding.WithPadding(base32.NoPadding) }
+
+func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
+
+// addrSize is what an address takes: mark, IP, port.
+func addrSize(a netip.AddrPort) int { return 1 + a.Addr().BitLen()/8 + 2 }
+
+func (t Ticket) encodedSize() int {
+	n := minEncodedSize
+	for _, a := range t.Addrs {
+		n += addrSize(a)
+	}
+	if t.Relay != nil {
+		n += addrSize(t.Relay.Addr) + ed25519.PublicKeySize
+	}
+	return n
+}
+
+// Text returns the ticket as one word of capital letters and digits, at most 200.
+func (t Ticket) Text() string { return textEncoding().EncodeToString(t.encode()) }
+
+func (t Ticket) encode() []byte {
+	b := append([]byte{Version}, t.Inviter.PublicKey()...)
+	b = append(b, t.Secret[:]...)
+	for _, a := range t.Addrs {
+		b = append(b, addrTag(a))
+		b = appendAddr(b, a)
+	}
+	if t.Relay != nil {
+		b = append(b, tagRelay|addrTag(t.Relay.Addr))
+		b = append(b, t.Relay.Box.PublicKey()...)
+		b = appendAddr(b, t.Relay.Addr)
+	}
+	return binary.BigEndian.AppendUint32(b, checksum(b))
+}
+
+func addrTag(a netip.AddrPort) byte {
+	if a.Addr().Is4() {
+		return tagIPv4
+	}
+	return tagIPv6
+}
+
+func appendAddr(b []byte, a netip.AddrPort) []byte {
+	return binary.BigEndian.AppendUint16(append(b, a.Addr().AsSlice()...), a.Port())
+}
+
+// Parse reads a ticket from what a person typed, pasted or scanned: Text or
+// Link, in any case, with spaces, line breaks and hyphens anywhere. Where the
+// alphabet has no 0, 1 and 8, it reads O, I and B.
+func Parse(s string) (Ticket, error) {
+	if len(s) > maxInputLen {
+		return Ticket{}, ErrNotTicket
+	}
+	word := normalizeInput(s)
+	b, err := textEncoding().DecodeString(word)
+	if err != nil || len(b) < minEncodedSize || textEncoding().EncodeToString(b) != word {
+		return Ticket{}, classifyParseError(word)
+	}
+	body, sum := b[:len(b)-crcSize], binary.BigEndian.Uint32(b[len(b)-crcSize:])
+	switch {
+	case checksum(body) != sum:
+		return Ticket{}, ErrIncomplete
+	case b[0] != Version:
+		return Ticket{}, ErrUnsupportedVersion
+	case len(b) > MaxSize:
+		return Ticket{}, ErrNotTicket
+	}
+	return decode(b)
+}
+
+const base32Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
+
+// classifyParseError tells the start of a ticket from an ordinary word.
+func classifyParseError(word string) error {
+	// The first character holds the high five bits of the version, the second its low three.
+	if len(word) >= 8 && word[0] == base32Alphabet[Version>>3] && strings.IndexByte(base32Alphabet, word[1])>>2 == Version&7 {
+		return ErrIncomplete
+	}
+	return ErrNotTicket
+}
+
+func normalizeInput(s string) string {
+	if i := strings.LastIndexByte(s, '#'); i >= 0 {
+		s = s[i+1:]
+	}
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsSpace(r), unicode.Is(unicode.Cf, r), unicode.Is(unicode.Pd, r):
+			return -1
+		case r == '0':
+			return 'O'
+		case r == '1':
+			return 'I'
+		case r == '8':
+			return 'B'
+		case 'a' <= r && r <= 'z':
+			return r - 'a' + 'A'
+		}
+		return r
+	}, s)
+}
+
+// decode reads what encode wrote, and nothing that New would not have made.
+func decode(b []byte) (Ticket, error) {
+	r := fieldReader{rest: b[1 : len(b)-crcSize]}
+	inviter := ident.BoxIDFromPublicKey(r.readBytes(ed25519.PublicKeySize))
+	secret := Secret(r.readBytes(len(Secret{})))
+	var addrs []netip.AddrPort
+	var relay *Relay
+	for len(r.rest) > 0 && relay == nil {
+		switch m := r.readBytes(1)[0]; m {
+		case tagIPv4, tagIPv6:
+			addrs = append(addrs, r.readAddr(m))
+		case tagRelay | tagIPv4, tagRelay | tagIPv6:
+			relay = &Relay{Box: ident.BoxIDFromPublicKey(r.readBytes(ed25519.PublicKeySize)), Addr: r.readAddr(m &^ tagRelay)}
+		default:
+			return Ticket{}, fmt.Errorf("%w: mark %#x", ErrNotTicket, m)
+		}
+	}
+	t, err := New(inviter, secret, addrs, relay)
+	if err != nil || r.truncated || !bytes.Equal(t.encode(), b) {
+		return Ticket{}, ErrNotTicket
+	}
+	return t, nil
+}
+
+// fieldReader cuts a ticket into pieces. Past the end it gives zeros and remembers.
+type fieldReader struct {
+	rest      []byte
+	truncated bool
+}
+
+func (r *fieldReader) readBytes(n int) []byte {
+	if n > len(r.rest) {
+		r.rest, r.truncated = nil, true
+		return make([]byte, n)
+	}
+	piece := r.rest[:n]
+	r.rest = r.rest[n:]
+	return piece
+}
+
+func (r *fieldReader) readAddr(tag byte) netip.AddrPort {
+	n := 4
+	if tag == tagIPv6 {
+		n = 16
+	}
+	ip, _ := netip.AddrFromSlice(r.readBytes(n)) // 4 or 16 bytes are an address
+	return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(r.readBytes(2)))
+}

@@ -1,0 +1,36 @@
+package raftnode
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// BackgroundPollCount returns how often the parts that look after things have done so.
+func (n *Node) BackgroundPollCount() int64 { return n.activity.wakeups.Load() }
+
+// Rule: looks come when a ticker's would, but only after a stir, also one during a look, while work is left, and once a minute.
+func TestActivity_PollsOnlyWhenNeeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, polls := &activitySignal{epoch: time.Now()}, make(chan int, 100)
+		go s.poll(t.Context(), 2*time.Second, func() bool {
+			at := int(time.Since(s.epoch).Seconds())
+			if polls <- at; at == 12 {
+				s.raise()
+			}
+			return at == 14
+		})
+		time.Sleep(10500 * time.Millisecond)
+		s.raise()
+		s.raise()
+		time.Sleep(2 * time.Minute)
+		var got []int
+		for len(polls) > 0 {
+			got = append(got, <-polls)
+		}
+		if want := []int{2, 12, 14, 16, 60, 120}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
+}

@@ -1,0 +1,87 @@
+//go:build long
+
+package raftnode_test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"testing"
+	"time"
+
+	"redhen/provision/statedir"
+	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/kv"
+)
+
+// Rule: a start does not read a large state, and what has rotted in it heals all the same: when the start comes upon it,
+// or a reader, before a chunk may go, and else soon. After a power cut its second copy goes on from the log.
+func TestLargeState_IsVerifiedLazily(t *testing.T) {
+	withCorruptionFixture(t, raftnodetest.Config{RetainedLogEntries: 1, CompactionThreshold: 16}, 1, func(r *corruptionFixture) {
+		r.compactLogOnDisk()
+		r.runScrub() // the next is a month away
+		r.box.Stop()
+		state := r.statePath(r.space)
+		r.must(raftnodetest.PopulateState(state, 18_000))
+		folder, name := raftnodetest.GeneratedFileName(9_000)
+		read := func() {
+			if got, err := r.box.Get(r.ctx, r.space, folder+"/"+name); err != nil || !bytes.Equal(got, r.wantFiles["big"]) {
+				r.Fatalf("got %d bytes, %v", len(got), err)
+			}
+		}
+		r.must(r.box.Start())
+		r.checkBackupCatchesUp(state + statedir.SuffixStateBackup)
+		for _, tt := range []struct {
+			detector, text string
+			detect         func()
+		}{
+			{"the start", string(r.box.Key.BoxID()), nil},
+			{"a reader", name, read},
+			{"the search for garbage", name, func() {
+				if _, err := r.box.Node.NeededChunks(r.ctx); !errors.Is(err, kv.ErrDamaged) {
+					r.Fatalf("what is needed is known: %v", err)
+				}
+			}},
+			{"time", name, func() { time.Sleep(11 * time.Minute) }},
+		} {
+			want := r.stateHashes()
+			r.box.Crash()
+			r.corruptText(state, []byte(tt.text), 1)
+			r.circle.Logs.Reset()
+			r.must(r.box.Start())
+			if time.Sleep(2 * time.Second); tt.detect != nil {
+				if got := r.circle.Logs.Find("a", "state restored"); len(got) != 0 {
+					r.Fatalf("before %s, all was read: %v", tt.detector, got)
+				}
+				tt.detect()
+			}
+			time.Sleep(4 * time.Second)
+			if got := r.circle.Logs.Find("a", "state restored"); len(got) != 1 {
+				r.Fatalf("after %s: restored: %v", tt.detector, got)
+			}
+			if read(); r.stateHashes() != want {
+				r.Fatalf("after %s the states are not those of before", tt.detector)
+			}
+		}
+	})
+}
+
+// checkBackupCatchesUp cuts the power while a second copy lags, and wants that very file to catch up.
+func (r *corruptionFixture) checkBackupCatchesUp(backupPath string) {
+	r.changeBothStates(1)
+	r.changeBothStates(1)
+	r.box.Crash()
+	before, err := os.Stat(backupPath)
+	r.must(err)
+	first, _ := kv.PeekApplied(r.statePath(r.space))
+	if at, _ := kv.PeekApplied(backupPath); at >= first {
+		r.Fatalf("the second copy is at entry %d of %d: it does not lag", at, first)
+	}
+	r.must(r.box.Start())
+	time.Sleep(5 * time.Second)
+	after, err := os.Stat(backupPath)
+	r.must(err)
+	if at, _ := kv.PeekApplied(backupPath); at < first || !os.SameFile(before, after) {
+		r.Fatalf("the second copy is at entry %d of %d, or was written anew", at, first)
+	}
+}

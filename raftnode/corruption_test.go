@@ -1,0 +1,428 @@
+package raftnode_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/raftnodetest"
+)
+
+// corruptionFixture is a box whose disk goes bad, and the files that it should have.
+type corruptionFixture struct {
+	*testing.T
+	ctx          context.Context
+	circle       *raftnodetest.Circle
+	box          *raftnodetest.Box
+	space        ident.ShardID
+	wantFiles    map[string][]byte
+	notesWritten int
+}
+
+// shortLogConfig has logs that do not reach far back.
+var shortLogConfig = raftnodetest.Config{RetainedLogEntries: 1, CompactionThreshold: 4, GCInterval: 10 * time.Second, GCGracePeriod: 10 * time.Second}
+
+func withCorruptionFixture(t *testing.T, cfg raftnodetest.Config, houses int, fn func(*corruptionFixture)) {
+	withCircleConfig(t, cfg, []string{"a", "b", "c"}[:houses], func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, houses)
+		r := &corruptionFixture{T: t, ctx: ctx, circle: c, box: c.Box("a"), space: createSpace(t, ctx, c, houses), wantFiles: map[string][]byte{}}
+		r.put("big", patternBytes(100_000))
+		r.changeBothStates(12)
+		fn(r)
+	})
+}
+
+func (r *corruptionFixture) must(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r *corruptionFixture) put(name string, data []byte) {
+	r.Helper()
+	mustPut(r.T, r.ctx, r.box, r.space, name, data)
+	r.wantFiles[name] = data
+}
+
+func (r *corruptionFixture) putNextNote() {
+	r.Helper()
+	r.notesWritten++
+	r.put(fmt.Sprintf("n%d", r.notesWritten), noteContent(r.notesWritten))
+}
+
+// changeBothStates changes both states so often, and waits until that is in their files.
+func (r *corruptionFixture) changeBothStates(n int) {
+	r.Helper()
+	for range n {
+		r.putNextNote()
+		_, err := r.box.Node.ProposeCommand(r.ctx, circlestate.Command{LogEvent: &circlestate.Event{Type: "worked"}})
+		r.must(err)
+	}
+	time.Sleep(5 * time.Second)
+}
+
+// statePath returns the path of a shard's state file.
+func (r *corruptionFixture) statePath(shard ident.ShardID) string {
+	r.Helper()
+	paths, _ := statedir.Glob(filepath.Join(r.box.Dir(), statedir.ShardsDir, shard.String()+"-*"+statedir.SuffixDB))
+	if len(paths) != 1 {
+		r.Fatalf("states of shard %s: %v", shard, paths)
+	}
+	return paths[0]
+}
+
+func (r *corruptionFixture) readFile(path string) []byte {
+	r.Helper()
+	synctest.Wait()
+	b, err := os.ReadFile(path)
+	r.must(err)
+	return b
+}
+
+// rewriteFile changes a file in its place.
+func (r *corruptionFixture) rewriteFile(path string, fn func([]byte) []byte) {
+	r.Helper()
+	r.must(os.WriteFile(path, fn(r.readFile(path)), 0o600))
+}
+
+// corruptText changes so many bytes wherever a text stands in a file.
+func (r *corruptionFixture) corruptText(path string, text []byte, n int) {
+	r.Helper()
+	r.rewriteFile(path, func(b []byte) []byte {
+		if !bytes.Contains(b, text) {
+			r.Fatalf("%s has no %q", path, text)
+		}
+		return bytes.ReplaceAll(b, text, append(bytes.Repeat([]byte{'#'}, n), text[n:]...))
+	})
+}
+
+// corruptionsFor are what happens to a file; old is what it had earlier.
+func (r *corruptionFixture) corruptionsFor(path string, old []byte) map[string]func() {
+	every := func(from, to int) func() {
+		return func() {
+			r.rewriteFile(path, func(b []byte) []byte {
+				for at := from; at < min(to, len(b)); at += 4096 {
+					b[at]--
+				}
+				return b
+			})
+		}
+	}
+	return map[string]func(){
+		"records":    func() { r.corruptText(path, []byte(r.box.Key.BoxID()), 3) },
+		"page heads": every(2*4096+10, 1<<30),
+		"meta pages": every(40, 2*4096),
+		"cut":        func() { r.rewriteFile(path, func(b []byte) []byte { return b[:9000] }) },
+		"emptied":    func() { r.rewriteFile(path, func([]byte) []byte { return nil }) },
+		"old":        func() { r.rewriteFile(path, func([]byte) []byte { return old }) },
+		"missing":    func() { r.readFile(path); r.must(os.Remove(path)) },
+	}
+}
+
+func (r *corruptionFixture) corruptionNames() []string {
+	return slices.Sorted(maps.Keys(r.corruptionsFor("", nil)))
+}
+
+// stateHashes tells both states from all others.
+func (r *corruptionFixture) stateHashes() (both [2][32]byte) {
+	r.Helper()
+	for i, shard := range []ident.ShardID{ident.CircleShard, r.space} {
+		var err error
+		_, both[i], err = r.box.Node.StateHash(shard)
+		r.must(err)
+	}
+	return both
+}
+
+// checkServesAllFiles wants the keeper known and every file read at the first try, and no other.
+func (r *corruptionFixture) checkServesAllFiles() {
+	r.Helper()
+	r.must(r.box.Node.ViewCircleState(func(v circlestate.View) error {
+		if _, ok := v.Account(r.box.Account); !ok {
+			return errors.New("the keeper is locked out")
+		}
+		return nil
+	}))
+	for name, want := range r.wantFiles {
+		if got, err := r.box.Get(r.ctx, r.space, name); err != nil || !bytes.Equal(got, want) {
+			r.Fatalf("%s: got %d bytes, %v; want %d", name, len(got), err, len(want))
+		}
+	}
+	if list, err := r.box.Node.Space(r.space).List(r.ctx, "", "", 1000); err != nil || len(list) != len(r.wantFiles) {
+		r.Fatalf("listed %d files, %v; want %d", len(list), err, len(r.wantFiles))
+	}
+}
+
+// checkFullyRepaired wants the very states of before, and no word of trouble or loss.
+func (r *corruptionFixture) checkFullyRepaired(want [2][32]byte) {
+	r.Helper()
+	if r.stateHashes() != want {
+		r.Fatal("the states are not those of before")
+	}
+	r.checkServesAllFiles()
+	for _, shard := range []ident.ShardID{ident.CircleShard, r.space} {
+		if sh := shardStatusAt(r.T, r.ctx, r.box, shard); sh.FailureReason+sh.HousekeepingError+sh.QuarantinedFile != "" {
+			r.Fatalf("status: %+v", sh)
+		}
+	}
+}
+
+func (r *corruptionFixture) runScrub() {
+	r.Helper()
+	_, err := r.box.Node.Scrub(r.ctx, nil)
+	r.must(err)
+	time.Sleep(2 * time.Second)
+}
+
+func (r *corruptionFixture) isolateBox() { r.circle.Mesh.Partition([]ident.BoxID{r.box.Key.BoxID()}) }
+
+// reconnectAndCheck wants all houses to have the same then, and all files.
+func (r *corruptionFixture) reconnectAndCheck() {
+	r.Helper()
+	r.circle.Mesh.Heal()
+	for _, shard := range []ident.ShardID{ident.CircleShard, r.space} {
+		waitUntil(r.T, r.ctx, "all houses have the same", func() bool {
+			same, _ := r.circle.StatesEqual(shard)
+			settled, _ := r.circle.AllWritesResolved(r.ctx, shard)
+			return same && settled && replicaFailureAt(r.T, r.ctx, r.box, shard) == ""
+		})
+	}
+	for name, want := range r.wantFiles {
+		mustGet(r.T, r.ctx, r.circle.Box("b"), r.space, name, want)
+	}
+}
+
+func TestBackupCopy_RepairsStateWithoutLoss(t *testing.T) {
+	for _, houses := range []int{1, 2} {
+		for _, when := range []string{"off", "running"} {
+			t.Run(fmt.Sprint(houses, " ", when), func(t *testing.T) {
+				withCorruptionFixture(t, shortLogConfig, houses, func(r *corruptionFixture) {
+					paths := []string{r.statePath(ident.CircleShard), r.statePath(r.space)}
+					old := [][]byte{r.readFile(paths[0]), r.readFile(paths[1])}
+					r.compactLogOnDisk()
+					r.isolateBox()
+					time.Sleep(10 * time.Second)
+					for _, corruption := range r.corruptionNames() {
+						r.Log(corruption)
+						r.putNextNote()
+						time.Sleep(4 * time.Second)
+						want := r.stateHashes()
+						r.circle.Logs.Reset()
+						if when == "off" {
+							r.box.Crash()
+						}
+						for i, path := range paths {
+							r.corruptionsFor(path, old[i])[corruption]()
+						}
+						if when == "off" {
+							r.must(r.box.Start())
+						} else {
+							r.runScrub()
+						}
+						r.checkFullyRepaired(want)
+						if got := r.circle.Logs.Find("a", "state restored"); len(got) != 2 {
+							r.Fatalf("restored: %v", got)
+						}
+					}
+					if houses > 1 {
+						r.reconnectAndCheck()
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestCorruption_RequestThatFindsItSucceeds(t *testing.T) {
+	withCorruptionFixture(t, shortLogConfig, 1, func(r *corruptionFixture) {
+		want := r.stateHashes()
+		r.corruptText(r.statePath(r.space), noteContent(3), 5)
+		r.checkServesAllFiles()
+		r.checkFullyRepaired(want)
+		time.Sleep(2 * time.Second)
+		op, err := r.box.PreparePut(r.ctx, r.space, "n4", noteContent(0))
+		r.must(err)
+		r.corruptText(r.statePath(r.space), noteContent(4), 5)
+		if out, _, err := r.box.Node.Space(r.space).Write(r.ctx, r.box.Account, op, 0); err != nil || out.Status != catalog.Done {
+			r.Fatalf("write: %v, %v", out.Status, err)
+		}
+		r.wantFiles["n4"] = noteContent(0)
+		r.checkServesAllFiles()
+	})
+}
+
+func TestCorruption_RepairedWithoutBackupCopy(t *testing.T) {
+	for name, tc := range map[string]struct {
+		cfg     raftnodetest.Config
+		corrupt func(r *corruptionFixture, path string)
+	}{
+		"the log was never cut": {raftnodetest.Config{}, func(r *corruptionFixture, path string) { r.must(os.Remove(path)) }},
+		"one byte of a record":  {shortLogConfig, func(r *corruptionFixture, path string) { r.corruptText(path, []byte("\x01m\xa1"), 1) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCorruptionFixture(t, tc.cfg, 1, func(r *corruptionFixture) {
+				r.compactLogOnDisk()
+				want := r.stateHashes()
+				r.box.Crash()
+				for _, path := range []string{r.statePath(ident.CircleShard), r.statePath(r.space)} {
+					r.must(os.Remove(path + statedir.SuffixStateBackup))
+					tc.corrupt(r, path)
+				}
+				r.must(r.box.Start())
+				r.checkFullyRepaired(want)
+			})
+		})
+	}
+}
+
+// corruptBigFileRecord makes the record of the big file's content unreadable in both copies, while the box is off.
+func (r *corruptionFixture) corruptBigFileRecord() (chunks []string) {
+	e, err := r.box.Stat(r.ctx, r.space, "big")
+	r.must(err)
+	r.box.Stop()
+	r.corruptStateAndBackup(e.Content.Chunks[0][:], 8)
+	delete(r.wantFiles, "big")
+	return r.box.ChunkFiles()
+}
+
+// compactLogOnDisk has the log forget what was cut from it: until it takes a fresh segment, a start brings that back.
+func (r *corruptionFixture) compactLogOnDisk() { r.changeBothStates(40) }
+
+func TestSalvage_ReportsLostFilesAndServesTheRest(t *testing.T) {
+	withCorruptionFixture(t, shortLogConfig, 1, func(r *corruptionFixture) {
+		r.compactLogOnDisk()
+		chunks := r.corruptBigFileRecord()
+		for range 2 {
+			r.box.Crash()
+			r.must(r.box.Start())
+			r.putNextNote()
+			r.checkServesAllFiles()
+			time.Sleep(time.Minute)
+		}
+		var reported []string
+		r.must(r.box.Node.ViewCircleState(func(v circlestate.View) error {
+			for _, e := range v.Events(100) {
+				if l, ok := e.AsDataLossEvent(); ok && l.Owner == r.box.Account {
+					reported = append(reported, l.Paths...)
+				}
+			}
+			return nil
+		}))
+		if !slices.Equal(reported, []string{"big"}) || !slices.Equal(r.box.ChunkFiles(), chunks) {
+			r.Fatalf("told of %q; %d of %d chunks are left", reported, len(r.box.ChunkFiles()), len(chunks))
+		}
+		r.must(r.box.Node.DiscardQuarantinedJournals())
+		waitUntil(r.T, r.ctx, "the garbage goes", func() bool { return len(r.box.ChunkFiles()) == 0 })
+		_, err := r.circle.AddBox(r.ctx, "b", "b house")
+		r.must(err)
+		waitForVoterCount(r.T, r.ctx, r.circle, r.space, 2)
+		r.reconnectAndCheck()
+	})
+}
+
+// corruptEventLog makes rows of the circle's records unreadable in both copies.
+func (r *corruptionFixture) corruptEventLog() {
+	for _, suffix := range []string{"", statedir.SuffixStateBackup} {
+		r.corruptText(r.statePath(ident.CircleShard)+suffix, []byte("worked"), 5)
+	}
+}
+
+func TestSalvage_SingleBoxSurvivesHeavyLoss(t *testing.T) {
+	withCorruptionFixture(t, shortLogConfig, 1, func(r *corruptionFixture) {
+		r.compactLogOnDisk()
+		r.box.Stop()
+		r.corruptEventLog()
+		path := r.statePath(r.space)
+		r.must(errors.Join(os.Remove(path), os.Remove(path+statedir.SuffixStateBackup), r.box.DeleteLog(), r.box.Start()))
+		clear(r.wantFiles)
+		r.changeBothStates(1)
+		r.checkServesAllFiles()
+		if got := r.box.Node.QuarantinedJournals(); len(got) != 2 {
+			r.Errorf("losses: %v", got)
+		}
+	})
+}
+
+func TestSalvage_StateIsReplacedWhenPeersReturn(t *testing.T) {
+	withCorruptionFixture(t, shortLogConfig, 2, func(r *corruptionFixture) {
+		r.compactLogOnDisk()
+		r.isolateBox()
+		r.corruptBigFileRecord()
+		r.corruptEventLog()
+		for range 2 {
+			r.box.Crash()
+			r.must(r.box.Start())
+			r.putNextNote()
+			r.checkServesAllFiles()
+		}
+		r.wantFiles["big"] = patternBytes(100_000)
+		r.reconnectAndCheck()
+		r.checkFullyRepaired(r.stateHashes())
+	})
+}
+
+func TestLostLog_BoxServesWhilePeersAreOffline(t *testing.T) {
+	for _, houses := range []int{2, 3} {
+		withCorruptionFixture(t, shortLogConfig, houses, func(r *corruptionFixture) {
+			r.putNextNote() // in the log alone
+			r.box.Crash()
+			r.isolateBox()
+			_, err := r.box.CorruptTextInLog("<note 12>")
+			r.must(errors.Join(err, r.box.Start()))
+			r.putNextNote()
+			r.checkServesAllFiles()
+			if replicaFailureAt(r.T, r.ctx, r.box, r.space) == "" {
+				r.Fatal("the log is not lost")
+			}
+			r.reconnectAndCheck()
+		})
+	}
+}
+
+func TestBackupCopy_FailureDoesNotBlockCompaction(t *testing.T) {
+	withCorruptionFixture(t, shortLogConfig, 1, func(r *corruptionFixture) {
+		backupPath := r.statePath(r.space) + statedir.SuffixStateBackup
+		r.must(os.Remove(backupPath))
+		r.blockFileCreation(backupPath)
+		r.changeBothStates(12)
+		first, _ := r.box.Log.ShardStorage(r.space).FirstIndex()
+		if last, _ := r.box.Log.ShardStorage(r.space).LastIndex(); last-first > 5 || len(r.circle.Logs.Find("a", "no second copy")) != 1 {
+			r.Errorf("the log has %d to %d; said %v", first, last, r.circle.Logs.Find("a", "no second copy"))
+		}
+	})
+}
+
+// A version that knows no second copy may leave one behind that has nothing to do with the log.
+func TestBackupCopy_FromOtherHistoryIsRejected(t *testing.T) {
+	withCorruptionFixture(t, raftnodetest.Config{}, 1, func(r *corruptionFixture) {
+		path := r.statePath(r.space)
+		r.box.Stop()
+		restoreDisk, err := r.box.SnapshotDisk()
+		r.must(errors.Join(err, r.box.Start()))
+		mustPut(r.T, r.ctx, r.box, r.space, "elsewhere", noteContent(0))
+		r.box.Stop()
+		foreign := r.readFile(path)
+		r.must(errors.Join(restoreDisk(), r.box.Start()))
+		time.Sleep(time.Second)
+		r.box.Stop()
+		r.must(r.box.Start())
+		r.changeBothStates(3)
+		want := r.stateHashes()
+		r.box.Stop()
+		r.must(errors.Join(os.Remove(path), os.WriteFile(path+statedir.SuffixStateBackup, foreign, 0o600), r.box.Start()))
+		r.checkFullyRepaired(want)
+	})
+}

@@ -1,0 +1,398 @@
+package raftnode_test
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/provision/testtier"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/raftnodetest"
+)
+
+// rollbackFixture is three houses at level 2. It is b whose card is put back, a that knows better, and c that was off.
+type rollbackFixture struct {
+	*testing.T
+	*raftnodetest.Circle
+	ctx              context.Context
+	boxA, boxB, boxC *raftnodetest.Box
+	space            ident.ShardID
+	wantFiles        map[string][]byte
+}
+
+func withRollbackFixture(t *testing.T, name string, fn func(s *rollbackFixture)) {
+	t.Run(name, func(t *testing.T) {
+		cfg := raftnodetest.Config{RetainedLogEntries: 16, CompactionThreshold: 48}
+		withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+			waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+			s := &rollbackFixture{t, c, ctx, c.Box("a"), c.Box("b"), c.Box("c"), createSpace(t, ctx, c, 3), map[string][]byte{}}
+			requireNoErrors(t, c.RaiseLevel(ctx, 2))
+			time.Sleep(5 * time.Second)
+			fn(s)
+		})
+	})
+}
+
+func hasAnyBranch(c *raftnodetest.Circle) bool {
+	return slices.ContainsFunc(c.RunningBoxes(), func(b *raftnodetest.Box) bool {
+		found, _ := filepath.Glob(filepath.Join(b.Dir(), statedir.ShardsDir, "*"+statedir.SuffixBranch)) // the pattern is good
+		return len(found) > 0
+	})
+}
+
+func (s *rollbackFixture) startAndWait(boxes ...*raftnodetest.Box) {
+	for _, b := range boxes {
+		requireNoErrors(s.T, b.Start())
+	}
+	time.Sleep(25 * time.Second)
+}
+
+// imageDisk returns what puts the copy back, and leaves the box off.
+func (s *rollbackFixture) imageDisk(b *raftnodetest.Box) (restoreDisk func()) {
+	b.Stop()
+	back, err := b.SnapshotDisk()
+	requireNoErrors(s.T, err)
+	s.startAndWait(b)
+	return func() {
+		b.Crash()
+		requireNoErrors(s.T, back())
+	}
+}
+
+// writeFiles saves files, which must be kept in so many houses.
+func (s *rollbackFixture) writeFiles(at *raftnodetest.Box, files, houses int) {
+	s.Helper()
+	for i := range files {
+		name := fmt.Sprint("file ", len(s.wantFiles))
+		s.wantFiles[name] = []byte(contentForOp(len(s.wantFiles), i%10 == 0))
+		if copies := mustPut(s.T, s.ctx, at, s.space, name, s.wantFiles[name]); copies != houses {
+			s.Fatalf("%s is kept in %d houses, want %d", name, copies, houses)
+		}
+	}
+}
+
+// waitForConvergence waits until all states are alike and have every file, once. Nobody may say "complete" of states that differ.
+func (s *rollbackFixture) waitForConvergence() {
+	s.Helper()
+	for _, shard := range []ident.ShardID{s.space, ident.CircleShard} {
+		waitUntilOK(s.T, s.ctx, "complete", func() (bool, error) { return s.AllReplicasComplete(s.ctx, shard) })
+		if _, err := s.StatesEqual(shard); err != nil {
+			s.Fatalf("said to be complete: %v", err)
+		}
+	}
+	waitUntilOK(s.T, s.ctx, "at home", func() (bool, error) { return !hasAnyBranch(s.Circle), nil })
+	waitUntilOK(s.T, s.ctx, "settled", func() (bool, error) { return s.AllWritesResolved(s.ctx, s.space) })
+	waitUntilOK(s.T, s.ctx, "alike", func() (bool, error) { return s.StatesEqual(s.space) })
+	for _, b := range s.RunningBoxes() {
+		if stats, err := b.Node.Space(s.space).Stats(s.ctx); err != nil || int(stats.Files) != len(s.wantFiles) {
+			s.Fatalf("%s has %d files, want %d: %v", b.Name, stats.Files, len(s.wantFiles), err)
+		}
+		for name, want := range s.wantFiles {
+			mustGet(s.T, s.ctx, b, s.space, name, want)
+		}
+	}
+}
+
+func (s *rollbackFixture) checkNeverDiverged() {
+	s.Helper()
+	if logLines := s.Logs.Find("", "states have parted"); len(logLines) > 0 {
+		s.Errorf("states have parted: %v", logLines)
+	}
+}
+
+// Both sides have led one term, so no log reaches the count any more once the longer one is a branch.
+func TestRollback_BranchDataIsNotReportedLost(t *testing.T) {
+	withRollbackFixture(t, "one term", func(s *rollbackFixture) {
+		s.boxC.Crash()
+		s.boxB.Crash()
+		restoreDisk, err := s.boxB.SnapshotDisk()
+		requireNoErrors(s.T, err)
+		s.boxA.Crash()
+		s.startAndWait(s.boxA, s.boxB)
+		s.writeFiles(s.Box(s.BoxName(shardStatusAt(s.T, s.ctx, s.boxA, s.space).Leader)), 30, 2)
+		time.Sleep(5 * time.Second)
+		s.boxB.Crash()
+		s.boxA.Stop()
+		requireNoErrors(s.T, restoreDisk())
+		s.startAndWait(s.boxB, s.boxC)
+		s.writeFiles(s.boxC, 2, 2)
+		s.startAndWait(s.boxA)
+		s.waitForConvergence()
+		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).Rollback; !got.RolledBack || got.Unrecoverable {
+			s.Errorf("%+v", got)
+		}
+	})
+}
+
+// diverge leaves a off with files that only it has, and the others on with some of their own.
+func (s *rollbackFixture) diverge(atA, atOthers int) {
+	s.boxC.Stop()
+	restoreDisk := s.imageDisk(s.boxB)
+	s.writeFiles(s.boxA, atA, 2)
+	s.boxA.Stop()
+	restoreDisk()
+	s.startAndWait(s.boxB, s.boxC)
+	s.writeFiles(s.boxC, atOthers, 2)
+	time.Sleep(5 * time.Second)
+}
+
+// dropRaftMessagesTo lets no message of raft reach a box.
+func (s *rollbackFixture) dropRaftMessagesTo(b *raftnodetest.Box) {
+	s.Mesh.SetFrameFilter(func(_, to ident.BoxID, frame []byte) bool {
+		return to != b.Key.BoxID() || !raftnode.HasRaftMessages(frame)
+	})
+}
+
+func TestDivergence_RecoverySurvivesFaults(t *testing.T) {
+	for done, steps := 1, 1; done <= steps && (done < 3 || testtier.Long); done++ {
+		withRollbackFixture(t, fmt.Sprint("a power cut after step ", done), func(s *rollbackFixture) {
+			s.diverge(3, 3)
+			s.dropRaftMessagesTo(s.boxA)
+			requireNoErrors(s.T, s.boxA.Start())
+			var err error
+			steps, err = s.boxA.Node.InterruptDivergenceRecovery(s.ctx, s.space, s.boxC.Key.BoxID(), done)
+			requireNoErrors(s.T, err)
+			s.boxA.CutPower()
+			s.Mesh.SetFrameFilter(nil)
+			s.startAndWait(s.boxA)
+			s.waitForConvergence()
+		})
+	}
+	withRollbackFixture(t, "a full disk", func(s *rollbackFixture) {
+		s.diverge(3, 3)
+		requireNoErrors(s.T, s.boxA.Start())
+		s.boxA.Disk.SetFull(true)
+		time.Sleep(30 * time.Second)
+		s.boxA.Disk.SetFull(false)
+		s.waitForConvergence()
+	})
+	withRollbackFixture(t, "a lost log", func(s *rollbackFixture) {
+		s.diverge(3, 3)
+		requireNoErrors(s.T, s.boxA.DeleteLog())
+		s.startAndWait(s.boxA)
+		s.waitForConvergence()
+	})
+}
+
+// Whoever takes an entry out of its log cannot know whether a leader that has forgotten it had answered.
+func TestRollback_TruncatedWriteIsProposedAgain(t *testing.T) {
+	withRollbackFixture(t, "of another box", func(s *rollbackFixture) {
+		waitUntil(s.T, s.ctx, "leadership follows the writer to a", func() bool {
+			s.writeFiles(s.boxA, 5, 2)
+			time.Sleep(time.Second)
+			return shardStatusAt(s.T, s.ctx, s.boxA, s.space).IsLeader
+		})
+		s.boxB.Stop()
+		restoreDisk, err := s.boxB.SnapshotDisk()
+		requireNoErrors(s.T, err)
+		s.startAndWait(s.boxB)
+		s.Mesh.SetFrameFilter(func(from, _ ident.BoxID, frame []byte) bool {
+			return from != s.boxA.Key.BoxID() || !raftnode.HasRaftMessages(frame)
+		})
+		go s.boxB.Put(s.ctx, s.space, "taken back", patternBytes(10)) // ends with the box
+		time.Sleep(100 * time.Millisecond)                            // too short for an election, which b's old card would miss
+		s.wantFiles["taken back"] = patternBytes(10)
+		s.boxB.Crash()
+		s.boxA.Crash()
+		requireNoErrors(s.T, restoreDisk())
+		s.Mesh.SetFrameFilter(nil)
+		s.startAndWait(s.boxB)
+		waitUntilOK(s.T, s.ctx, "the others have a leader", func() (bool, error) { return s.AgreeOnLeader(s.ctx, s.space, "b", "c") })
+		s.startAndWait(s.boxA)
+		s.waitForConvergence()
+		s.checkNeverDiverged()
+	})
+}
+
+// rollBackBelowWatermark leaves b with less than c knows it had, and c with less than that, too.
+func (s *rollbackFixture) rollBackBelowWatermark() {
+	restoreDisk := s.imageDisk(s.boxB)
+	s.dropRaftMessagesTo(s.boxC)
+	time.Sleep(25 * time.Second)
+	s.writeFiles(s.boxA, 10, 2)
+	_, err := s.boxA.CreateSpaceWithCopies(s.ctx, "more", 1)
+	requireNoErrors(s.T, err)
+	time.Sleep(5 * time.Second)
+	s.boxA.Stop()
+	restoreDisk()
+	s.Mesh.SetFrameFilter(nil)
+	s.startAndWait(s.boxB)
+	if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space); !got.Rollback.StillBehind || got.Leader != "" {
+		s.Fatalf("behind its count: %+v", got)
+	}
+}
+
+func TestRollback_NoElectionBelowWatermark(t *testing.T) {
+	withRollbackFixture(t, "the third comes back", func(s *rollbackFixture) {
+		s.rollBackBelowWatermark()
+		s.writeFiles(s.boxB, 2, 1)
+		s.startAndWait(s.boxA)
+		s.waitForConvergence()
+		s.checkNeverDiverged()
+		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).Rollback; got != (raftnode.RollbackStatus{RolledBack: true}) {
+			s.Errorf("caught up: %+v", got)
+		}
+	})
+	withRollbackFixture(t, "the third comes back without its log", func(s *rollbackFixture) {
+		s.rollBackBelowWatermark()
+		requireNoErrors(s.T, s.boxA.DeleteLog())
+		s.startAndWait(s.boxA)
+		s.waitForConvergence()
+		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).Rollback; got.Unrecoverable {
+			s.Errorf("told as lost: %+v", got)
+		}
+	})
+	withRollbackFixture(t, "the third has burnt", func(s *rollbackFixture) {
+		s.rollBackBelowWatermark()
+		clear(s.wantFiles)
+		s.writeFiles(s.boxB, 2, 1)
+		requireNoErrors(s.T, s.boxC.TakeOver(s.ctx, s.boxA.Key.BoxID()), s.Rejoin(s.ctx, "b"))
+		s.waitForConvergence()
+		if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space).Rollback; !got.Unrecoverable {
+			s.Errorf("the loss is not told: %+v", got)
+		}
+	})
+}
+
+func TestTakeover_AfterOneFireAndOneLostLog(t *testing.T) {
+	withRollbackFixture(t, "takeover", func(s *rollbackFixture) {
+		s.writeFiles(s.boxA, 5, 2)
+		time.Sleep(5 * time.Second)
+		s.boxB.CutPower()
+		requireNoErrors(s.T, s.boxA.Destroy(), s.boxB.DeleteLog())
+		s.startAndWait(s.boxB)
+		requireNoErrors(s.T, s.boxC.TakeOver(s.ctx, s.boxA.Key.BoxID()), s.Rejoin(s.ctx, "b"))
+		s.waitForConvergence()
+		s.writeFiles(s.boxB, 1, 2)
+	})
+}
+
+func TestDivergence_OutlierAdoptsPeerState(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		withRollbackFixture(t, fmt.Sprint("leads: ", leads), func(s *rollbackFixture) {
+			s.writeFiles(s.boxA, 5, 2)
+			if leads { // by an entry that it alone has
+				s.boxB.Crash()
+				s.boxC.Crash()
+				s.writeFiles(s.boxA, 1, 1)
+			}
+			id := shardStatusAt(s.T, s.ctx, s.boxA, s.space).Replica
+			s.boxA.Stop()
+			requireNoErrors(s.T, raftnode.InjectStrayRecord(s.boxA.Dir(), s.space, id), s.boxA.Start())
+			if leads {
+				time.Sleep(10 * time.Second)
+				requireNoErrors(s.T, s.boxB.Start(), s.boxC.Start())
+			}
+			s.waitForConvergence()
+			if at, all := s.Logs.Find("a", "states have parted"), s.Logs.Find("", "states have parted"); len(at) != 1 || len(all) != 1 {
+				s.Errorf("parted: %v, want a alone", all)
+			}
+		})
+	}
+}
+
+func TestDivergence_NewBoxesAndSpacesAreMergedBack(t *testing.T) {
+	withRollbackFixture(t, "both", func(s *rollbackFixture) {
+		s.boxC.Stop()
+		restoreDisk := s.imageDisk(s.boxB)
+		var err error
+		s.space, err = s.boxA.CreateSpace(s.ctx, "new")
+		requireNoErrors(s.T, err)
+		time.Sleep(20 * time.Second)
+		s.writeFiles(s.boxA, 5, 2)
+		d, err := s.AddBox(s.ctx, "d", "d house")
+		requireNoErrors(s.T, err)
+		time.Sleep(20 * time.Second)
+		s.boxA.Crash()
+		d.Crash()
+		restoreDisk()
+		s.startAndWait(s.boxB, s.boxC)
+		for range 3 { // their terms grow, so that they go on leading
+			s.boxC.Crash()
+			time.Sleep(10 * time.Second)
+			s.startAndWait(s.boxC)
+		}
+		s.startAndWait(s.boxA, d)
+		s.waitForConvergence()
+		requireNoErrors(s.T, s.boxC.Node.ViewCircleState(func(v circlestate.View) error {
+			if !v.Roster().IsActive(d.Key.BoxID()) {
+				s.Error("d is not in the circle")
+			}
+			return nil
+		}))
+	})
+}
+
+// Each side gives the third replica of a space to another box, and the space has gone on with the side that gives way.
+func TestDivergence_ResolvesDuplicateReplicaID(t *testing.T) {
+	withRollbackFixture(t, "third", func(s *rollbackFixture) {
+		var err error
+		s.space, err = s.boxA.CreateSpaceWithCopies(s.ctx, "pair", 2)
+		requireNoErrors(s.T, err)
+		waitForVoterCount(s.T, s.ctx, s.Circle, s.space, 2)
+		s.writeFiles(s.boxA, 5, 2)
+		holders, other := spaceFixture{s.T, s.ctx, s.Circle, s.space}.holdersAndNonHolder()
+		old, late := s.Box(holders[1]), s.Box(other)
+		late.Stop()
+		restoreDisk := s.imageDisk(old)
+		setCopyCount(s.T, s.ctx, s.boxA, s.space, 3)
+		time.Sleep(20 * time.Second)
+		s.boxA.Crash()
+		restoreDisk()
+		s.startAndWait(old, late)
+		for range 3 { // their terms grow, so that they go on leading
+			late.Crash()
+			time.Sleep(10 * time.Second)
+			s.startAndWait(late)
+		}
+		d, err := s.AddBox(s.ctx, "d", "d house")
+		requireNoErrors(s.T, err)
+		setRefusedAccounts(s.T, s.ctx, late, s.boxA.Account)
+		time.Sleep(5 * time.Second)
+		setCopyCount(s.T, s.ctx, old, s.space, 3)
+		time.Sleep(20 * time.Second)
+		s.startAndWait(s.boxA)
+		waitUntilOK(s.T, s.ctx, "three copies", func() (bool, error) { return s.HasHolders(s.ctx, s.space, s.boxA.Name, old.Name, d.Name) })
+		s.waitForConvergence()
+	})
+}
+
+func TestRollback_RecoversFromObsoleteReplicaID(t *testing.T) {
+	withRollbackFixture(t, "lost log", func(s *rollbackFixture) {
+		restoreDisk := s.imageDisk(s.boxB)
+		s.boxB.CutPower()
+		requireNoErrors(s.T, s.boxB.DeleteLog())
+		s.startAndWait(s.boxB)
+		s.writeFiles(s.boxA, 5, 2)
+		s.waitForConvergence()
+		time.Sleep(5 * time.Second)
+		restoreDisk()
+		s.startAndWait(s.boxB)
+		s.waitForConvergence()
+	})
+}
+
+func TestRollback_FormerSoleVoterAdoptsNewerState(t *testing.T) {
+	cfg := raftnodetest.Config{SecondVoterDelay: time.Minute}
+	withCircleConfig(t, cfg, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		s := &rollbackFixture{t, c, ctx, c.Box("b"), c.Box("a"), nil, 0, map[string][]byte{}}
+		requireNoErrors(t, c.RaiseLevel(ctx, 2))
+		restoreDisk := s.imageDisk(s.boxB)
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+		s.space = createSpace(t, ctx, c, 2)
+		s.writeFiles(s.boxA, 5, 2)
+		time.Sleep(5 * time.Second)
+		restoreDisk()
+		s.startAndWait(s.boxB)
+		s.waitForConvergence()
+		if logLines := c.Logs.Find(s.boxA.Name, "states have parted"); len(logLines) > 0 {
+			t.Errorf("the newer side gave way: %v", logLines)
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/kv"
+)
+
+// Refound is Node.Refound.
+func (e *eraManager) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
+	return e.beginCircleEra(ctx, func() (*raftGroup, error) {
+		return callOn(ctx, e.loopQueue, func() (*raftGroup, error) {
+			if g := e.loop.groups[ident.CircleShard]; g != nil {
+				return g, nil
+			}
+			return nil, ErrNoCircle
+		})
+	}, sign)
+}
+
+// MoveToCircle is Node.MoveToCircle.
+func (e *eraManager) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	if err := e.prepareMove(ctx, id, boxes); err != nil {
+		return fmt.Errorf("move to another circle: %w", err)
+	}
+	e.log.Info("moves to another circle", "replica", id)
+	e.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
+	return nil
+}
+
+func (e *eraManager) prepareMove(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
+	old := e.replicas.get(ident.CircleShard)
+	if old == nil {
+		return ErrNoCircle
+	}
+	if err := e.stateTransfer.fetchPeerState(ctx, ident.CircleShard, boxes, id); err != nil {
+		return err
+	}
+	theirs, err := kv.Open(e.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState))
+	if err != nil {
+		return err
+	}
+	var merge circleMergeInfo
+	err = theirs.View(func(r kv.Reader) error {
+		v := e.circleFSM.View(r)
+		merge = e.circleMergeInfoFrom(v)
+		if p, _ := v.Placement(ident.CircleShard); !v.Roster().IsActive(e.cfg.Box) || p.ReplicaIDAt(e.cfg.Box) != id {
+			return errors.New("they do not count this box yet")
+		}
+		return v.Err()
+	})
+	if err := errors.Join(err, theirs.Close()); err != nil {
+		return err
+	}
+	e.fetchCommonSpaces(ctx, merge)
+	return e.recovery.ScheduleCircleMove(old.ID, id, merge.fromCircle)
+}

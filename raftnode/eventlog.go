@@ -1,0 +1,96 @@
+package raftnode
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/replica/replicadir"
+)
+
+// eventLogger tells people, by rows in the circle's diary, what has happened to their files at this box.
+type eventLogger struct {
+	*nodeCore
+	proposer *entryProposer
+
+	pending pendingFileEvents
+}
+
+// maxLossEvents is how many rows of the diary name what a state has lost.
+const maxLossEvents = 20
+
+// checkLossReport counts the note of a replica that begins to run among Damaged, and has the diary tell of it, once.
+func (dy *eventLogger) checkLossReport(rep *replica) {
+	if !replicadir.FileExists(dy.replicaDir.ShardPath(rep.Shard, statedir.SuffixLossReport)) {
+		return
+	}
+	when, lost := dy.replicaDir.ReadLossReport(rep.Shard)
+	d := QuarantinedJournal{Space: rep.Shard, File: filepath.Base(dy.replicaDir.ShardPath(rep.Shard, statedir.SuffixLossReport)), LostNames: lost, inShardsDir: true}
+	dy.health.addQuarantined(d)
+	dy.retryUntilReported(func(ctx context.Context) error { return dy.reportLoss(ctx, rep.Shard, when, lost) })
+}
+
+// retryUntilReported has the diary told something once the Node runs, in as many tries as that takes.
+func (dy *eventLogger) retryUntilReported(report func(context.Context) error) {
+	dy.spawn(func(ctx context.Context) {
+		select {
+		case <-dy.started:
+		case <-ctx.Done():
+		}
+		for ctx.Err() == nil && report(ctx) != nil {
+			sleepCtx(ctx, maxRetryDelay)
+		}
+	})
+}
+
+func (dy *eventLogger) reportLoss(ctx context.Context, shard ident.ShardID, when string, lost []string) (err error) {
+	event := circlestate.DataLossEvent{Space: shard}
+	event.Owner, err = dy.circle.ownerOf(ctx, shard)
+	for i := 0; err == nil && event.Owner != "" && i < maxLossEvents && (i == 0 || len(lost) > 0); i++ {
+		some := min(len(lost), circlestate.MaxDataLossPaths)
+		if event.Paths, lost = lost[:some], lost[some:]; i == maxLossEvents-1 {
+			event.OmittedCount = len(lost)
+		}
+		_, err = dy.proposer.ProposeCommand(ctx, circlestate.Command{ID: catalog.Digest{}.Extend(fmt.Append(nil, shard, when, i)), LogEvent: event.ToEvent()})
+	}
+	return err
+}
+
+// reportUnsentWrites has the diary name to the owner what a damaged journal has lost: its keeper is told the number alone.
+// The diary needs the friends, who may be away for many starts: each says it under the same ID.
+func (dy *eventLogger) reportUnsentWrites(ctx context.Context, d QuarantinedJournal) error {
+	event := circlestate.FileEvent{Kind: circlestate.UnreplicatedWriteLost, Names: slices.Compact(slices.Sorted(slices.Values(d.LostNames)))}
+	if event.Names = slices.DeleteFunc(event.Names, func(name string) bool { return name == "" }); len(event.Names) == 0 {
+		return nil
+	}
+	var err error
+	if event.Owner, err = dy.circle.ownerOf(ctx, d.Space); err == nil && event.Owner != "" {
+		_, err = dy.proposer.ProposeCommand(ctx, circlestate.Command{ID: catalog.Digest{}.Extend(fmt.Append(nil, dy.cfg.Box, d.File)), LogEvent: event.ToEvent()})
+	}
+	return err
+}
+
+// reportLevelUpgrade is told that a space has converted all its names, and has the diary tell its owner which got a
+// number. Every replica says so, under one ID.
+func (dy *eventLogger) reportLevelUpgrade(shard ident.ShardID, v catalog.View) {
+	dy.log.Info("space has switched", "shard", shard)
+	var event circlestate.RenumberedFilesEvent
+	if event.Paths, event.OmittedCount = v.RenumberedPaths(circlestate.MaxRenumberedPaths); len(event.Paths) == 0 {
+		return
+	}
+	id := catalog.Digest{}.Extend(fmt.Append(nil, shard, event.Paths))
+	dy.retryUntilReported(func(ctx context.Context) error { return dy.reportRenamedFiles(ctx, shard, id, event) })
+}
+
+func (dy *eventLogger) reportRenamedFiles(ctx context.Context, shard ident.ShardID, id [16]byte, event circlestate.RenumberedFilesEvent) (err error) {
+	event.Owner, err = dy.circle.ownerOf(ctx, shard)
+	if err == nil && event.Owner != "" {
+		_, err = dy.proposer.ProposeCommand(ctx, circlestate.Command{ID: id, LogEvent: event.ToEvent()})
+	}
+	return err
+}

@@ -1,0 +1,79 @@
+package raftnode
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// maxFileEventInterval is the longest pause between two rows of the diary that name files.
+const maxFileEventInterval = 5 * time.Minute
+
+// pendingFileEvents is the names of files to which something happened, until the diary has them.
+type pendingFileEvents struct {
+	wake chan struct{}
+
+	mu    sync.Mutex
+	names map[fileEventKey][]string
+}
+
+type fileEventKey struct {
+	outcome circlestate.FileEventKind
+	account ident.AccountID
+}
+
+func (u *pendingFileEvents) add(t fileEventKey, names ...string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.names == nil {
+		u.names = map[fileEventKey][]string{}
+	}
+	u.names[t] = append(u.names[t], names...)
+	select {
+	case u.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (u *pendingFileEvents) drain() map[fileEventKey][]string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	names := u.names
+	u.names = nil
+	return names
+}
+
+// run writes them into the diary: at once, and ever more seldom while more come, so
+// that a thousand photos do not push everything else out of it.
+func (dy *eventLogger) run(ctx context.Context) {
+	var began, last time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-dy.pending.wake:
+		}
+		if time.Since(last) > time.Minute {
+			began = time.Now()
+		}
+		for t, names := range dy.pending.drain() {
+			if t.outcome != circlestate.TrashPurgedEarly { // a file may have been saved many times
+				slices.Sort(names)
+				names = slices.Compact(names)
+			}
+			c := circlestate.Command{LogEvent: circlestate.FileEvent{Kind: t.outcome, Owner: t.account, Names: names}.ToEvent()}
+			rand.Read(c.ID[:])
+			for _, err := dy.proposer.ProposeCommand(ctx, c); err != nil && ctx.Err() == nil; _, err = dy.proposer.ProposeCommand(ctx, c) {
+				dy.log.Debug("diary", "err", err)
+				sleepCtx(ctx, maxRetryDelay)
+			}
+		}
+		sleepCtx(ctx, min(time.Second+time.Since(began)/4, maxFileEventInterval))
+		last = time.Now()
+	}
+}

@@ -1,0 +1,162 @@
+package raftnode
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+)
+
+// evictionQueryInterval is the least time between two questions of the planner to all boxes.
+const evictionQueryInterval = 4 * time.Second
+
+// possiblyLostSpace is a space of which no box may have anything.
+type possiblyLostSpace struct {
+	circlestate.MarkSpaceLost
+	holders         []ident.BoxID         // placed, and in the circle
+	circlePlacement circlestate.Placement // of the circle's shard, which every member holds
+	rosterLen       int                   // the length of the roster
+}
+
+// annotateSpaces returns the spaces as the plan must know them: with the notices that are over, and the boxes that have all of what is
+// refused. Lost ones are left out, since there is nothing to copy from; the circle is told of them. asks: the boxes
+// are to be asked again.
+func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement.Box, spaces []placement.Space) (_ []placement.Space, askAgain bool) {
+	var suspects []possiblyLostSpace
+	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // the planner has just read it
+		suspects = ns.findPossiblyLostSpaces(v, boxes)
+		spaces = slices.DeleteFunc(spaces, func(s placement.Space) bool { return v.IsSpaceLost(s.ID) })
+		markExpiredNotices(v, boxes, spaces)
+		return nil
+	})
+	waits := slices.ContainsFunc(spaces, func(s placement.Space) bool { return s.NeedsCompletenessCheck(boxes) })
+	if askAgain = waits || len(suspects) > 0; !askAgain || time.Since(ns.lastStatusQuery) < evictionQueryInterval {
+		return spaces, askAgain
+	}
+	ns.lastStatusQuery = time.Now()
+	answers, err := ns.reporter.CircleStatus(ctx)
+	if err != nil {
+		return spaces, true
+	}
+	for i, s := range spaces {
+		spaces[i].CompleteBoxes = boxesWithCompleteCopy(answers, s)
+	}
+	for _, d := range suspects {
+		ns.declareLostIfNoState(ctx, d, answers)
+	}
+	return spaces, true
+}
+
+// markExpiredNotices tells each space at which boxes its notice is over. None is while a holder has yet to note its own as it holds:
+// by the copy that goes it may know that it need not begin again.
+func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
+	unrecorded := map[int]bool{}
+	for _, b := range boxes {
+		all, recorded := v.EvictionNotices(b.ID), v.BoxSettings(b.ID).EvictionNotices
+		for i, s := range spaces {
+			switch n := all[s.Owner]; {
+			case !b.Active || n.CoveredReplicas[s.ID].Replica == 0:
+			case n.IsExpired():
+				spaces[i].NoticeExpiredBoxes = append(spaces[i].NoticeExpiredBoxes, b.ID)
+			case n.CoveredReplicas[s.ID].IsLastCopy && n.Version != 0 && !n.IsRecorded(recorded[s.Owner]):
+				unrecorded[i] = true
+			}
+		}
+	}
+	for i := range unrecorded {
+		spaces[i].NoticeExpiredBoxes = nil
+	}
+}
+
+// boxesWithCompleteCopy returns the boxes whose placed replicas have every entry and every chunk, by the word of the leader.
+func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []ident.BoxID) {
+	for _, st := range answers {
+		lead := st.shardStatus(s.ID)
+		for _, m := range lead.Members {
+			placed := slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
+				// With fewer than three voters, an old voter permanently stands in for a new one that
+				// is placed at its box (see demoteOldReplica).
+				return r.Box == m.Box && (r.ID == m.Replica || m.Voter && r.Role == placement.Voter)
+			})
+			if lead.IsLeader && !lead.Partitioned && placed && m.Online && m.IsComplete() {
+				complete = append(complete, m.Box)
+			}
+		}
+	}
+	return complete
+}
+
+// shardStatus is what a box says of one; zero where it says nothing.
+func (st Status) shardStatus(id ident.ShardID) (sh ShardStatus) {
+	if i := slices.IndexFunc(st.Shards, func(sh ShardStatus) bool { return sh.Shard == id }); i >= 0 {
+		sh = st.Shards[i]
+	}
+	return sh
+}
+
+// findPossiblyLostSpaces returns the spaces whose only state may have left with a box. That box may be back by now:
+// if it merged after a takeover, its replicas have become branches. A space is not in doubt while its
+// first replica is placed, because that replica has a state or creates one.
+func (ns *evictionManager) findPossiblyLostSpaces(v circlestate.View, boxes []placement.Box) (list []possiblyLostSpace) {
+	r := v.Roster()
+	if v.Level() < 2 || r.Era() == 0 && !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.Active }) {
+		return nil
+	}
+	circle, _ := v.Placement(ident.CircleShard)
+	for _, s := range v.Spaces() {
+		p, _ := v.Placement(s.ID)
+		d, begun := possiblyLostSpace{MarkSpaceLost: circlestate.MarkSpaceLost{Space: s.ID, IfVersion: p.Version}, circlePlacement: circle, rosterLen: r.Len()}, false
+		for _, one := range p.Replicas {
+			if r.IsActive(one.Box) {
+				d.holders, begun = append(d.holders, one.Box), begun || one.ID == p.EraFirstReplica || int(one.ID) <= len(s.InitialReplicas)
+			}
+		}
+		if p.Lost == nil && !begun && (ns.stateSeenAtRosterLen[s.ID] != d.rosterLen || len(d.holders) == 0) {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+// declareLostIfNoState declares a space lost when all its holders have answered and no box has a state of it.
+func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyLostSpace, answers []Status) {
+	silent := func(box ident.BoxID) bool {
+		return !slices.ContainsFunc(answers, func(st Status) bool { return st.Box == box })
+	}
+	mayExist := slices.ContainsFunc(d.holders, silent)
+	for _, st := range answers {
+		sh := st.shardStatus(d.Space)
+		// An empty replica never forgets its last leader. That leader counts only if its box is
+		// in the circle and has not answered for itself.
+		mayExist = mayExist || d.circlePlacement.ReplicaIDAt(sh.Leader) != 0 && silent(sh.Leader)
+		if sh.Applied == 0 && sh.FailureReason == "" {
+			continue
+		}
+		mayExist = true
+		// A box that has not taken its place in the circle yet is about to retire its replicas, so
+		// the space must be checked again.
+		if slices.Contains(d.holders, st.Box) && st.shardStatus(ident.CircleShard).Replica == d.circlePlacement.ReplicaIDAt(st.Box) {
+			ns.stateSeenAtRosterLen[d.Space] = d.rosterLen
+		}
+	}
+	if !mayExist && ns.proposeOnce(ctx, circlestate.Command{MarkSpaceLost: &d.MarkSpaceLost}) {
+		ns.log.Warn("space is lost", "shard", d.Space)
+	}
+}
+
+// evictLastCopies has the last copies of a space go, whose notices are over and which none of the boxes takes.
+func (ns *evictionManager) evictLastCopies(ctx context.Context, boxes []placement.Box, spaces []placement.Space, id ident.ShardID, version uint64) {
+	s := spaces[slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == id })]
+	lose := circlestate.MarkSpaceLost{Space: s.ID, IfVersion: version, Evicted: true}
+	for _, b := range boxes {
+		if b.Active && !slices.Contains(b.RefusedAccounts, s.Owner) {
+			lose.FullBoxes = append(lose.FullBoxes, b.ID)
+		}
+	}
+	if ns.proposeOnce(ctx, circlestate.Command{MarkSpaceLost: &lose}) {
+		ns.log.Warn("last copy goes", "shard", s.ID)
+	}
+}

@@ -1,0 +1,206 @@
+package raftnode_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/raftnodetest"
+)
+
+// wanFixture is houses at a round trip of 100 ms, on lines whose streams notice as late as real ones that the other end is gone.
+type wanFixture struct {
+	*testing.T
+	ctx          context.Context
+	circle       *raftnodetest.Circle
+	space        ident.ShardID
+	filesWritten int
+}
+
+func withWANFixture(t *testing.T, houses, copies int, test func(*wanFixture)) {
+	withCircle(t, []string{"a", "b", "c", "d", "e"}[:houses], func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		space, err := c.Box("a").CreateSpaceWithCopies(ctx, "files", copies)
+		requireNoErrors(t, err)
+		waitForVoterCount(t, ctx, c, space, copies)
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
+		c.Mesh.SetFailureDetectionDelay(4250 * time.Millisecond)
+		time.Sleep(5 * time.Second)
+		test(&wanFixture{T: t, ctx: ctx, circle: c, space: space})
+	})
+}
+
+// leaderAndOthers returns the box that leads the space, and the others.
+func (f *wanFixture) leaderAndOthers() (leader *raftnodetest.Box, others []*raftnodetest.Box) {
+	leader = waitForLeader(f.T, f.ctx, f.circle, f.space)
+	return leader, slices.DeleteFunc(f.circle.AllBoxes(), func(b *raftnodetest.Box) bool { return b == leader })
+}
+
+// timedPut writes a new file, which must be kept in more than one house, and returns how long that took.
+func (f *wanFixture) timedPut(at *raftnodetest.Box, size int) time.Duration {
+	f.Helper()
+	f.filesWritten++
+	began := time.Now()
+	if copies := mustPut(f.T, f.ctx, at, f.space, fmt.Sprint("file ", f.filesWritten), randomBytes(byte(f.filesWritten), size)); copies < 2 {
+		f.Errorf("file %d is kept in one house, after %v", f.filesWritten, time.Since(began))
+	}
+	return time.Since(began)
+}
+
+// raftTermsAt returns that of the space and that of the circle's shard.
+func (f *wanFixture) raftTermsAt(at *raftnodetest.Box) [2]uint64 {
+	return [2]uint64{shardStatusAt(f.T, f.ctx, at, f.space).Term, shardStatusAt(f.T, f.ctx, at, ident.CircleShard).Term}
+}
+
+// Rule: when the leader's house falls silent, a write at any other is kept in two houses within 2.5 s as a rule, and always within 4.
+func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
+	for _, tc := range []struct {
+		name                 string
+		houses, copies, size int
+		asleep               bool
+	}{
+		{"awake", 3, 3, 100, false},
+		{"asleep", 3, 3, 100, true},
+		{"with chunks", 3, 3, 100_000, false},
+		{"five voters", 5, 5, 100, true},
+		{"at a box without a replica", 4, 3, 100, true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			withWANFixture(t, tc.houses, tc.copies, func(f *wanFixture) {
+				var took []time.Duration
+				for round := range 5 {
+					leader, others := f.leaderAndOthers()
+					at := others[round%len(others)]
+					if i := slices.IndexFunc(others, func(b *raftnodetest.Box) bool { return shardStatusAt(f.T, f.ctx, b, f.space).Replica == 0 }); i >= 0 {
+						at = others[i]
+					}
+					if f.timedPut(leader, tc.size); tc.asleep {
+						time.Sleep(5*time.Second + time.Duration(round)*210*time.Millisecond)
+					}
+					if got := shardStatusAt(f.T, f.ctx, leader, f.space).Asleep; got != tc.asleep {
+						f.Fatalf("asleep: %v", got)
+					}
+					f.circle.Mesh.Partition([]ident.BoxID{leader.Key.BoxID()})
+					took = append(took, f.timedPut(at, tc.size))
+					for _, m := range shardStatusAt(f.T, f.ctx, at, f.space).Members {
+						if m.Box == leader.Key.BoxID() && m.Online {
+							f.Errorf("the status has the silent box in reach: %+v", m)
+						}
+					}
+					time.Sleep(3 * time.Second)
+					f.circle.Mesh.Heal()
+					time.Sleep(4 * time.Second)
+				}
+				slices.Sort(took)
+				if f.Log(took); took[len(took)/2] > 2500*time.Millisecond || took[len(took)-1] > 4*time.Second {
+					f.Error("too slow")
+				}
+			})
+		})
+	}
+}
+
+// Rule: a large file, which goes to one other house first, does not wait for one that is silent.
+func TestFailover_LargeFileBypassesSilentHouse(t *testing.T) {
+	for i := range 2 { // one of them is the nearer
+		withWANFixture(t, 3, 3, func(f *wanFixture) {
+			leader, others := f.leaderAndOthers()
+			f.circle.Mesh.Partition([]ident.BoxID{others[i].Key.BoxID()})
+			if took := f.timedPut(leader, 5<<20); took > 3*time.Second {
+				f.Errorf("it took %v", took)
+			} else {
+				f.Log(took)
+			}
+		})
+	}
+}
+
+// Rule: nor do a barrier, or the question how all boxes are, wait for a house that is silent.
+func TestFailover_BarrierAndStatusSkipSilentHouse(t *testing.T) {
+	withWANFixture(t, 3, 3, func(f *wanFixture) {
+		leader, others := f.leaderAndOthers()
+		f.circle.Mesh.Partition([]ident.BoxID{leader.Key.BoxID()})
+		began := time.Now()
+		if err := others[0].Node.Space(f.space).Barrier(f.ctx); err != nil || time.Since(began) > 2500*time.Millisecond {
+			f.Errorf("a barrier after %v: %v", time.Since(began), err)
+		}
+		began = time.Now()
+		if list, err := others[0].Node.CircleStatus(f.ctx); err != nil || len(list) != 2 || time.Since(began) > 500*time.Millisecond {
+			f.Errorf("%d boxes have answered after %v: %v", len(list), time.Since(began), err)
+		}
+	})
+}
+
+// Rule: a card that stalls for three seconds causes no election, whoever waits for it: the log, the state, or the loop itself.
+func TestFailover_BriefDiskStallCausesNoElection(t *testing.T) {
+	withWANFixture(t, 3, 3, func(f *wanFixture) {
+		leader, others := f.leaderAndOthers()
+		before := f.raftTermsAt(leader)
+		for round := range 8 {
+			slow := []*raftnodetest.Box{leader, others[0]}[round%2]
+			if f.timedPut(leader, 100); round%4 >= 2 {
+				time.Sleep(5 * time.Second) // it sleeps
+			}
+			time.Sleep(time.Duration(round) * 130 * time.Millisecond)
+			time.AfterFunc(3*time.Second, slow.Disk.StallSyncs())
+			time.AfterFunc(3*time.Second, slow.Node.StallApply(f.space))
+			if round >= 4 {
+				slow.Node.PauseLoop(3 * time.Second)
+			}
+			f.timedPut(leader, 100)
+			time.Sleep(5 * time.Second)
+		}
+		if got := f.raftTermsAt(leader); got != before {
+			f.Errorf("terms %v, were %v", got, before)
+		}
+	})
+}
+
+// Rule: a leader whose card hangs for good is replaced, though its box gives signs.
+func TestFailover_LeaderWithHungDiskIsReplaced(t *testing.T) {
+	for name, hang := range map[string]func(*raftnodetest.Box) (resume func()){
+		"the log": func(b *raftnodetest.Box) func() { return b.Disk.StallSyncs() },
+		"the loop": func(b *raftnodetest.Box) func() {
+			b.Node.PauseLoop(20 * time.Second)
+			return func() { time.Sleep(20 * time.Second) }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withWANFixture(t, 3, 3, func(f *wanFixture) {
+				leader, others := f.leaderAndOthers()
+				defer hang(leader)()
+				began := time.Now()
+				f.timedPut(others[0], 100)
+				time.Sleep(time.Until(began.Add(9 * time.Second)))
+				if got := shardStatusAt(f.T, f.ctx, others[0], f.space).Leader; got == "" || got == leader.Key.BoxID() {
+					f.Errorf("%q leads", f.circle.BoxName(got))
+				}
+			})
+		})
+	}
+}
+
+// Rule: a box that alone has lost the leader takes it from nobody else, and a line whose queue fills up loses it for nobody.
+func TestFailover_ReachableLeaderIsNotReplaced(t *testing.T) {
+	withWANFixture(t, 3, 3, func(f *wanFixture) {
+		leader, others := f.leaderAndOthers()
+		before := f.raftTermsAt(leader)[0]
+		f.circle.Mesh.CutLink(leader.Key.BoxID(), others[0].Key.BoxID())
+		time.Sleep(10 * time.Second)
+		f.circle.Mesh.Heal()
+		time.Sleep(3 * time.Second)
+		for queue := time.Duration(0); queue <= 3*time.Second; queue += 100 * time.Millisecond {
+			for _, b := range others {
+				f.circle.Mesh.SetLink(leader.Key.BoxID(), b.Key.BoxID(), transport.LinkConfig{Latency: 50*time.Millisecond + queue})
+			}
+			time.Sleep(250 * time.Millisecond)
+		}
+		time.Sleep(10 * time.Second)
+		if got := f.raftTermsAt(leader)[0]; got != before {
+			f.Errorf("term %d, was %d", got, before)
+		}
+	})
+}

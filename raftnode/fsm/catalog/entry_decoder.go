@@ -1,0 +1,164 @@
+package catalog
+
+import (
+	"bytes"
+	"math"
+	"unicode/utf8"
+
+	"redhen/provision/ident"
+)
+
+// entryDecoder reads the records of tableNames without reflection, which would be most of the time that a list takes. It knows only what
+// encode writes there. Of all else it says no, and package wire judges it.
+type entryDecoder struct {
+	b      []byte
+	failed bool
+}
+
+// The major types of CBOR (RFC 8949 §3.1) that an entry has.
+const (
+	cborUint   = 0
+	cborBytes  = 2
+	cborText   = 3
+	cborMap    = 5
+	cborSimple = 7
+
+	cborTrue = cborSimple<<5 | 21
+)
+
+// decodeEntry is decode for an entry. It shares texts with the one before it, whose box and author are mostly the same.
+func decodeEntry(key, b []byte, previous *Entry) Entry {
+	if e, ok := decodeEntryFast(b, previous); ok {
+		return e
+	}
+	var e Entry
+	decode(key, b, &e)
+	return e
+}
+
+func decodeEntryFast(b []byte, previous *Entry) (e Entry, ok bool) {
+	r := entryDecoder{b: b}
+	for n, key := r.readHeader(cborMap), uint64(0); n > 0 && !r.failed; n-- {
+		switch key = r.readKeyAfter(key); key {
+		case 1:
+			e.Node = r.readNodeID()
+		case 2:
+			e.Dir = r.readNodeID()
+		case 3:
+			e.Name = r.readText("")
+		case 4:
+			e.IsDir = r.readTrue()
+		case 5:
+			e.Size = r.readInt(math.MaxInt64)
+		case 6:
+			e.ModTime = r.readInt(math.MaxInt64)
+		case 7:
+			e.Version = r.readWriteID(previous.Version.Box)
+		case 8:
+			e.LocationVersion = r.readWriteID(e.Version.Box)
+		case 9:
+			e.Author = ident.AccountID(r.readText(string(previous.Author)))
+		case 10:
+			e.Created = r.readInt(math.MaxInt64)
+		case 11:
+			e.Changed = r.readInt(math.MaxInt64)
+		case 13:
+			e.Props = r.readProps()
+		case 14:
+			e.OldVersionCount = uint32(r.readInt(math.MaxUint32))
+		case 16:
+			e.RecordChangedAt = r.readInt(math.MaxInt64)
+		default:
+			r.failed = true
+		}
+	}
+	return e, !r.failed && len(r.b) == 0
+}
+
+func (r *entryDecoder) readWriteID(likely ident.BoxID) (id WriteID) {
+	for n, key := r.readHeader(cborMap), uint64(0); n > 0 && !r.failed; n-- {
+		switch key = r.readKeyAfter(key); key {
+		case 1:
+			id.Box = ident.BoxID(r.readText(string(likely)))
+		case 2:
+			id.Incarnation = r.readHeader(cborUint)
+		case 3:
+			id.Seq = r.readHeader(cborUint)
+		default:
+			r.failed = true
+		}
+	}
+	return id
+}
+
+func (r *entryDecoder) readProps() map[string][]byte {
+	const maxFastProps = 256
+	props, n := map[string][]byte{}, r.readHeader(cborMap)
+	for i := uint64(0); i < min(n, maxFastProps) && !r.failed; i++ {
+		name := r.readText("")
+		props[name] = bytes.Clone(r.readBytes(r.readHeader(cborBytes)))
+	}
+	r.failed = r.failed || uint64(len(props)) != n // or a name came twice
+	return props
+}
+
+// readKeyAfter reads the key of a field. They ascend, so none comes twice.
+func (r *entryDecoder) readKeyAfter(last uint64) uint64 {
+	key := r.readHeader(cborUint)
+	r.failed = r.failed || key <= last
+	return key
+}
+
+func (r *entryDecoder) readInt(limit uint64) int64 {
+	n := r.readHeader(cborUint)
+	r.failed = r.failed || n > limit
+	return int64(n)
+}
+
+func (r *entryDecoder) readTrue() bool {
+	b := r.readBytes(1)
+	r.failed = r.failed || b[0] != cborTrue
+	return true
+}
+
+func (r *entryDecoder) readNodeID() (n NodeID) {
+	b := r.readBytes(r.readHeader(cborBytes))
+	r.failed = r.failed || len(b) != len(n)
+	copy(n[:], b)
+	return n
+}
+
+// readText reads one, and returns likely itself when it is that.
+func (r *entryDecoder) readText(likely string) string {
+	b := r.readBytes(r.readHeader(cborText))
+	if string(b) == likely {
+		return likely
+	}
+	r.failed = r.failed || !utf8.Valid(b)
+	return string(b)
+}
+
+// readHeader reads the beginning of an item of a major type: its value, or how long it is.
+func (r *entryDecoder) readHeader(major byte) (n uint64) {
+	first := r.readBytes(1)
+	if r.failed = r.failed || first[0]>>5 != major || first[0]&31 > 27; r.failed {
+		return 0
+	}
+	info := first[0] & 31
+	if info < 24 {
+		return uint64(info)
+	}
+	for _, c := range r.readBytes(1 << (info - 24)) {
+		n = n<<8 | uint64(c)
+	}
+	return n
+}
+
+// readBytes returns the next n bytes, none when there are not so many.
+func (r *entryDecoder) readBytes(n uint64) (b []byte) {
+	if r.failed = r.failed || n > uint64(len(r.b)); r.failed {
+		return nil
+	}
+	b, r.b = r.b[:n], r.b[n:]
+	return b
+}

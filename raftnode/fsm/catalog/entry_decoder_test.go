@@ -1,0 +1,50 @@
+//go:build !race || long
+
+package catalog
+
+import (
+	"math"
+	"reflect"
+	"testing"
+
+	"redhen/provision/wire"
+)
+
+func entryWithAllFields() Entry {
+	return Entry{Node: NodeID{1}, Dir: NodeID{2}, Name: "Grüße.jpg", IsDir: true, Size: 1 << 40, ModTime: 23, Author: "anna", Created: 24, Changed: 1 << 16,
+		Version: WriteID{"hen", math.MaxUint64, 256}, LocationVersion: WriteID{"oak", 1, 2}, Props: map[string][]byte{"a": {}, "bb": {1}}, OldVersionCount: math.MaxUint32, RecordChangedAt: 7}
+}
+
+func TestEntryDecoder_ReadsAllStoredFields(t *testing.T) {
+	want := entryWithAllFields()
+	for field, value := range reflect.ValueOf(want).Fields() {
+		if value.IsZero() && field.Name != "Content" && field.Name != "Digest" {
+			t.Errorf("%s is not tried", field.Name)
+		}
+	}
+	if got, ok := decodeEntryFast(encode(want), &Entry{}); !ok || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, ok)
+	}
+}
+
+// Whatever row reads, package wire reads, too, and alike. First a record is tried with each bit turned, and cut at each byte.
+func FuzzRowAgreesWithWire(f *testing.F) {
+	before := entryWithAllFields()
+	agree := func(t testing.TB, b []byte) {
+		var want Entry
+		if got, ok := decodeEntryFast(b, &before); ok && (wire.Unmarshal(b, &want) != nil || !reflect.DeepEqual(got, want)) {
+			t.Errorf("%x: got %+v, want %+v", b, got, want)
+		}
+	}
+	encoded := encode(before)
+	for bit := range 8 * len(encoded) {
+		b := encode(before)
+		b[bit/8] ^= 1 << (bit % 8)
+		agree(f, b)
+		agree(f, encoded[:bit/8])
+	}
+	f.Add(encoded)
+	f.Add(encode(Entry{ModTime: -1, Props: map[string][]byte{"gone": nil}}))
+	f.Add([]byte("\xa1\x0d\xa2\x61a\x40\x61a\x40")) // a property twice
+	f.Fuzz(func(t *testing.T, b []byte) { agree(t, b) })
+}

@@ -1,0 +1,32 @@
+//go:build !race || long
+
+package catalog
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"testing"
+
+	"redhen/raftnode/storage/kv"
+)
+
+// Until a space switches, writes, outcomes and states are those of release 68d5f35, byte for byte. The sum
+// is what this file and history_test.go give in that release: whoever changes the histories runs them there.
+func TestLevel1_MatchesReleasedFormat(t *testing.T) {
+	sum := sha256.New()
+	for seed := range uint64(12) {
+		state := kv.NewLayer(kv.EmptyReader{})
+		for i, w := range randomHistory(t, seed, 150, []int64{1000, day / 4, 3 * day}[seed%3]) {
+			w.DependsOn = nil // what waits for what, each box decides for itself
+			out, err := Apply(state, uint64(i+1), w, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			sum.Write(encode([]any{w, out, kv.HashState(state)}))
+		}
+	}
+	const want = "e3e6d87f94bdfc274c8f5cb57c35aa2f694d29d61e3ec1cef3a42bcf82e7e9db"
+	if got := hex.EncodeToString(sum.Sum(nil)); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

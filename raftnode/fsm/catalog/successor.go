@@ -1,0 +1,23 @@
+package catalog
+
+import "encoding/binary"
+
+// IsSuccessorOf reports whether v has decided every write that an earlier state has. So it is
+// with every later state of the same log, however much it has forgotten since.
+func (v View) IsSuccessorOf(earlier View) bool {
+	for k, b := range earlier.Reader.Scan([]byte{tableDedupFloors}, nil) {
+		var earlierFloor, laterFloor uint64
+		decode(k, b, &earlierFloor)
+		if v.get(k, &laterFloor); laterFloor < earlierFloor {
+			return false
+		}
+	}
+	for k := range earlier.Reader.Scan([]byte{tableOutcomes}, nil) {
+		var floor uint64
+		incarnation, seq := k[1:len(k)-8], binary.BigEndian.Uint64(k[len(k)-8:])
+		if v.get(append([]byte{tableDedupFloors}, incarnation...), &floor); seq >= floor && v.Reader.Get(k) == nil {
+			return false
+		}
+	}
+	return true
+}

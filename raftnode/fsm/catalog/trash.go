@@ -1,0 +1,71 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/hex"
+	"iter"
+
+	"redhen/raftnode/storage/manifest"
+)
+
+// TrashRef names one row of the removed with all that ends with it, or a Piece. It has another if it was restored and
+// removed again, or if the log put more into it before its removal than a box apart could see.
+type TrashRef struct {
+	Node            NodeID  `cbor:"1,keyasint"`
+	LocationVersion WriteID `cbor:"2,keyasint"`
+	ContentDigest   Digest  `cbor:"3,keyasint"`
+}
+
+// Ref returns how a Purge names the row.
+func (r TrashEntry) Ref() TrashRef {
+	e := r.Entry
+	return TrashRef{e.Node, e.LocationVersion, e.Digest.Extend([]byte(e.Version.String()))}
+}
+
+// ListTrash returns at most limit files and directories that can be restored, the
+// latest first, beginning behind the row that has the cursor from ("" for the first).
+func (v View) ListTrash(from string, limit int) (list []TrashEntry) {
+	prefix := []byte{tableTrash}
+	start := prefix
+	if b, err := hex.DecodeString(from); err == nil && from != "" {
+		start = append(append(prefix[:1:1], b...), 0)
+	}
+	for k, b := range v.Reader.Scan(prefix, start) {
+		if len(list) >= limit {
+			break
+		}
+		var r TrashEntry
+		decode(k, b, &r)
+		r.Entry = v.forListing(r.Entry)
+		r.Time, r.Date = cmp.Or(r.Date, r.Time), 0
+		r.Cursor = hex.EncodeToString(k[1:])
+		r.Path, _ = v.Path(r.Entry.Node)
+		list = append(list, r)
+	}
+	return list
+}
+
+// ContentsUnder goes through the contents that end with a file or directory: its own, those of
+// all that is in it, and their older versions.
+func (v View) ContentsUnder(n NodeID) iter.Seq[manifest.Content] {
+	return func(yield func(manifest.Content) bool) { v.yieldContents(n, yield) }
+}
+
+func (v View) yieldContents(n NodeID, yield func(manifest.Content) bool) bool {
+	var c manifest.Content
+	if v.get(contentKey(n), &c) && !yield(c) {
+		return false
+	}
+	for k, b := range v.Reader.Scan(versionsPrefix(n), nil) {
+		var old Version
+		if decode(k, b, &old); !yield(old.Content) {
+			return false
+		}
+	}
+	for e := range v.dirEntries(n) {
+		if !v.yieldContents(e.Node, yield) {
+			return false
+		}
+	}
+	return true
+}

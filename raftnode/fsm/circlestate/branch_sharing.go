@@ -1,0 +1,162 @@
+package circlestate
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"redhen/provision/ident"
+)
+
+// mergedHistoryLen is how much of a trail a branch brings: little, so that several branches
+// that come home at once do not push each other's marks out.
+const mergedHistoryLen = 4
+
+// unmergedChanges compares the two trails of a matter. It returns nil where theirs has seen all that
+// mine did; both says that each side changed it without knowing of the other.
+func (b *branchDiff) unmergedChanges(key []byte) (changes *BranchHistory, concurrent bool) {
+	m, t := b.source.changeHistory(key), b.target.changeHistory(key)
+	if t.hasSeen(m) {
+		return nil, false
+	}
+	return &BranchHistory{IfLastChange: t.last(), Changes: m[max(0, len(m)-mergedHistoryLen):]}, !m.hasSeen(t)
+}
+
+// mergeSharing brings who may do what in a space that theirs has. What one side alone changed
+// holds; of what both changed, that which allows less.
+func (b *branchDiff) mergeSharing(t Space) {
+	m, known := b.source.Space(t.ID)
+	if !known {
+		b.mergeSoftDelete(t, true) // if it was removed for good, the others get their own days to undo it
+		return
+	}
+	before := len(b.commands)
+	b.mergeSite(m, t) // first: it names the space's Version
+	b.mergeSoftDelete(t, m.DeletedAt != 0)
+	b.mergeDroppedLinks(t.ID)
+	b.mergeMembers(m, t)
+	// These two go by who cares for the space once all before is done.
+	if len(b.commands) == before {
+		b.mergeOwner(m, t)
+	}
+	if len(b.commands) == before {
+		b.mergeLinks(t.ID)
+	}
+}
+
+func (b *branchDiff) mergeSoftDelete(t Space, deleted bool) {
+	changes, concurrent := b.unmergedChanges(softDeleteHistoryKey(t.ID))
+	if changes == nil || b.target.IsPersonalSpace(t) && b.target.isActiveAccount(t.Owner) {
+		return
+	}
+	deleted = deleted || concurrent && t.DeletedAt != 0
+	b.add(Command{SoftDeleteSpace: &SoftDeleteSpace{Space: t.ID, Undo: !deleted, BranchHistory: changes}})
+}
+
+func (b *branchDiff) mergeMembers(m, t Space) {
+	if b.target.IsPersonalSpace(t) {
+		return
+	}
+	accountIDs := b.source.historySubjects(m.ID, settingMember)
+	// Who was taken out makes room; the others come in their order, which decides the heir.
+	slices.SortStableFunc(accountIDs, func(x, y string) int { return m.memberIndex(ident.AccountID(x)) - m.memberIndex(ident.AccountID(y)) })
+	for _, id := range accountIDs {
+		who := ident.AccountID(id)
+		perm := m.PermissionOf(who)
+		changes, concurrent := b.unmergedChanges(memberHistoryKey(t.ID, who))
+		if concurrent {
+			// mutant: a branch gives back what the others took
+			perm = min(perm, t.PermissionOf(who))
+		}
+		fits := perm == PermissionNone || t.memberIndex(who) >= 0 || len(t.Members) < MaxMembers
+		if changes != nil && fits && who != t.Owner && b.target.isActiveAccount(who) {
+			b.add(Command{SetMember: &SetMember{Space: t.ID, Account: who, Permission: perm, BranchHistory: changes}})
+		}
+	}
+}
+
+// mergeOwner brings mine's owner where mine alone chose a new one. Where mine took rights from
+// the one whom theirs made the owner, or theirs removed the owner before the members came, it goes to another, if there is any.
+func (b *branchDiff) mergeOwner(m, t Space) {
+	key := historyKey(t.ID, settingOwner, "")
+	changes, concurrent := b.unmergedChanges(key)
+	ownerPermChanges, _ := b.unmergedChanges(memberHistoryKey(t.ID, t.Owner))
+	ownerIneligible := ownerPermChanges != nil && m.PermissionOf(t.Owner) < PermissionManage || !b.target.isActiveAccount(t.Owner)
+	next, ok := m.Owner, m.Owner != t.Owner && t.PermissionOf(m.Owner) == PermissionManage
+	if ownerIneligible && !ok {
+		next, ok = t.Heir()
+	}
+	if ok && (ownerIneligible || changes != nil && !concurrent) {
+		changes = cmp.Or(changes, &BranchHistory{IfLastChange: b.target.changeHistory(key).last()})
+		b.add(Command{SetOwner: &SetOwner{Space: t.ID, Owner: next, BranchHistory: changes}})
+	}
+}
+
+func (b *branchDiff) mergeSite(m, t Space) {
+	changes, concurrent := b.unmergedChanges(historyKey(t.ID, settingSite, ""))
+	if changes == nil || m.Site == nil || b.target.IsPersonalSpace(t) || CheckSiteName(t.Name) != nil {
+		return
+	}
+	site := Site{Audience: m.Site.Audience}
+	for _, d := range m.Site.Domains {
+		switch {
+		case !b.target.isDomainTaken(d, t.ID):
+			site.Domains = append(site.Domains, d)
+		case b.mayReleaseDomain(d):
+			return
+		}
+	}
+	if concurrent && t.Site != nil {
+		site = Site{Audience: min(site.Audience, t.Site.Audience), Domains: t.Site.Domains}
+	}
+	b.add(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.Version, Site: site, BranchHistory: changes}})
+}
+
+// mayReleaseDomain reports whether the site that has a domain there gets its news in this round.
+func (b *branchDiff) mayReleaseDomain(domain string) bool {
+	t, _ := b.target.SiteByDomain(domain)
+	m, _ := b.source.Space(t.ID)
+	changes, _ := b.unmergedChanges(historyKey(t.ID, settingSite, ""))
+	return changes != nil && m.Site != nil && !slices.ContainsFunc(m.Site.Domains, func(d string) bool { return b.target.isDomainTaken(d, t.ID) })
+}
+
+// mergeDroppedLinks tells also of those that theirs never knew: another box of the branch may
+// have heard of the link, and not of its end.
+func (b *branchDiff) mergeDroppedLinks(space ident.ShardID) {
+	for _, key := range b.source.historySubjects(space, settingLink) {
+		var hash [32]byte
+		copy(hash[:], key)
+		unknown := !b.target.has(linkHistoryKey(space, hash)) && !b.target.has(linkHashKey(hash))
+		if !b.source.has(linkKey(space, hash)) && (unknown || b.target.has(linkKey(space, hash))) {
+			b.add(Command{DropLink: &DropLink{Space: space, Hash: hash}})
+		}
+	}
+}
+
+func (b *branchDiff) mergeLinks(space ident.ShardID) {
+	for _, l := range b.source.ShareLinks(space) {
+		changes, concurrent := b.unmergedChanges(linkHistoryKey(space, l.Hash))
+		t, known := b.target.ShareLink(l.Hash)
+		same := known && t.Space == l.Space && t.Node == l.Node && t.CreatedBy == l.CreatedBy
+		switch {
+		case changes == nil, !same && b.target.checkNewLink(l) != Done:
+		case concurrent && !l.intersect(t):
+			b.add(Command{DropLink: &DropLink{Space: space, Hash: l.Hash}})
+		default:
+			b.add(Command{PutLink: &PutLink{Link: l, IfVersion: t.Version, BranchHistory: changes}})
+		}
+	}
+}
+
+// intersect leaves of a link what the other allows, too, and reports whether that is anything.
+// Of two passwords, either may be the one that somebody was to lose.
+func (l *ShareLink) intersect(o ShareLink) bool {
+	l.AllowView, l.AllowUpload, l.KeepGeotags = l.AllowView && o.AllowView, l.AllowUpload && o.AllowUpload, l.KeepGeotags && o.KeepGeotags
+	if l.ExpiresAt == 0 || o.IsExpired(l.ExpiresAt) {
+		l.ExpiresAt = o.ExpiresAt
+	}
+	if len(l.Password) == 0 {
+		l.Password = o.Password
+	}
+	return (l.AllowView || l.AllowUpload) && (len(o.Password) == 0 || bytes.Equal(l.Password, o.Password))
+}

@@ -1,0 +1,146 @@
+package circlestate
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/placement"
+)
+
+// replicaIDGap is added to the next number of a space that had other replicas here once. Their numbers may be
+// forgotten by now; this is more than the eras of a space draw.
+const replicaIDGap = 1 << 48
+
+// mergeSpaces takes them in, people's own first: those bear their login names.
+func (w *circleMergeTxn) mergeSpaces() ResultCode {
+	for _, isPersonal := range []bool{true, false} {
+		for _, s := range w.bundle.Spaces {
+			owner, known := w.Account(s.Space.Owner)
+			if !known {
+				return Invalid
+			}
+			if isPersonal == (owner.Space == s.Space.ID && !owner.Removed) {
+				w.mergeSpace(s, owner, isPersonal)
+			}
+		}
+	}
+	for _, id := range w.bundle.PurgedSpaces {
+		if w.has(spaceKey(id)) {
+			w.result.CommonSpaces = append(w.result.CommonSpaces, id) // a box that was away may hold it still
+		} else {
+			w.put(purgedSpaceKey(id), id)
+		}
+	}
+	w.flush()
+	return Done
+}
+
+func (w *circleMergeTxn) mergeSpace(d MergeBundleSpace, owner Account, isPersonal bool) {
+	s, known := w.Space(d.Space.ID)
+	if known {
+		s = w.combineSpaces(s, d.Space)
+	} else {
+		s = w.prepareNewSpace(d.Space, isPersonal)
+	}
+	if isPersonal && w.addedAccounts[s.Owner] && s.Owner == owner.ID && s.Name != owner.Name {
+		if known {
+			w.delete(spaceNameKey(s.Name))
+		}
+		s.Name = owner.Name
+	}
+	w.putSpace(s)
+	w.putRaw(spaceNameKey(s.Name), binary.BigEndian.AppendUint64(nil, uint64(s.ID)))
+	w.mergePlacement(s.ID, d.Placement)
+	w.mergeLinks(s.ID, d.Links)
+	w.flush()
+}
+
+func (w *circleMergeTxn) isSpaceNameTaken(name string, except ident.ShardID) bool {
+	s, taken := w.SpaceByName(name)
+	return taken && s.ID != except
+}
+
+// prepareNewSpace returns a space that the circle does not have, as it will be here.
+func (w *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
+	w.meta.SpaceCount++
+	if !isPersonal && slices.ContainsFunc(w.bundle.Accounts, func(a Account) bool { return a.Space == s.ID && !a.Removed }) {
+		s.Name, s.Title, s.IsSharedFolder = AlbumName(s.ID), cmp.Or(s.Title, s.Name), true // its person has other own files here
+	}
+	s.Name = w.uniqueName(s.Name, func(name string) bool { return w.has(spaceNameKey(name)) })
+	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return !w.isActiveAccount(m.Account) })
+	if s.Site != nil {
+		site := Site{Audience: s.Site.Audience}
+		for _, domain := range s.Site.Domains {
+			if !w.isDomainTaken(domain, s.ID) {
+				site.Domains = append(site.Domains, domain)
+				w.put(domainKey(domain), s.ID)
+			}
+		}
+		s.Site = &site
+	}
+	return s
+}
+
+// combineSpaces returns a space that both circles have. It is ended only if both say so. Who shares it there does so
+// here, unless they were in this circle all the time and were taken out of it.
+func (w *circleMergeTxn) combineSpaces(s, incoming Space) Space {
+	if s.DeletedAt != 0 && incoming.DeletedAt == 0 {
+		s.DeletedAt = 0
+		w.recordChange(softDeleteHistoryKey(s.ID), nil)
+	}
+	if w.IsPersonalSpace(s) {
+		return s
+	}
+	if !w.isActiveAccount(s.Owner) && w.isActiveAccount(incoming.Owner) {
+		s.Owner = incoming.Owner
+		s.setMember(s.Owner, PermissionNone)
+	}
+	for _, m := range append([]Member{{incoming.Owner, PermissionManage}}, incoming.Members...) {
+		key := memberHistoryKey(s.ID, m.Account)
+		if w.isActiveAccount(m.Account) && s.PermissionOf(m.Account) == PermissionNone && len(s.Members) < MaxMembers && (w.addedAccounts[m.Account] || !w.has(key)) {
+			s.setMember(m.Account, m.Permission)
+			w.recordChange(key, nil)
+		}
+	}
+	return s
+}
+
+// mergePlacement has the raft group of a space go on where it is. If both circles drive one, that which is here does.
+func (w *circleMergeTxn) mergePlacement(id ident.ShardID, incoming Placement) {
+	p, known := w.Placement(id)
+	isInThisCircle := func(r placement.Replica) bool { return w.rosterBefore.IsActive(r.Box) }
+	next := max(p.NextReplicaID, incoming.NextReplicaID, 1)
+	if slices.ContainsFunc(p.Replicas, isInThisCircle) {
+		w.result.CommonSpaces, w.result.ReplicaIDFloors[id] = append(w.result.CommonSpaces, id), next
+		p.Replicas = slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return slices.Contains(w.result.Boxes, r.Box) })
+	} else {
+		p = incoming
+		p.Replicas = slices.DeleteFunc(slices.Clone(p.Replicas), isInThisCircle)
+		if known || w.IsSpacePurged(id) {
+			next += replicaIDGap
+		}
+	}
+	if len(p.Replicas) > 0 && !slices.ContainsFunc(p.Replicas, func(r placement.Replica) bool { return r.Role == placement.Voter }) {
+		p.Replicas[0].Role = placement.Voter
+	}
+	p.NextReplicaID = next
+	w.delete(purgedSpaceKey(id))
+	w.putPlacement(id, p)
+}
+
+// mergeLinks brings those that the circle has never known. Their keys open at this circle's address.
+func (w *circleMergeTxn) mergeLinks(id ident.ShardID, links []ShareLink) {
+	freeSlots := MaxLinksPerSpace - w.countKeys(numberKey(tableLinks, uint64(id)))
+	for _, l := range links {
+		if freeSlots == 0 || l.Space != id || w.has(linkHashKey(l.Hash)) || w.has(linkHistoryKey(id, l.Hash)) {
+			continue
+		}
+		l.Version = w.index
+		w.put(linkKey(id, l.Hash), l)
+		w.put(linkHashKey(l.Hash), id)
+		w.recordChange(linkHistoryKey(id, l.Hash), nil)
+		freeSlots--
+	}
+}

@@ -1,0 +1,176 @@
+package circlestate
+
+import (
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/placement"
+)
+
+const day = 24 * time.Hour
+
+// evictionFixture is a circle of level 2 whose three boxes hold the files of the person a.
+type evictionFixture struct {
+	*testCircle
+	boxes []testMember
+}
+
+func newEvictionFixture(t *testing.T) evictionFixture {
+	c, m := newCircleWithMembers(t, 3)
+	c.setSupportedLevel(2, m...)
+	own := Space{ID: personalSpaceID, Name: "a", Owner: accountIDOf("a")}
+	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{
+		Account: Account{ID: own.Owner, Name: own.Name, Space: own.ID}, Space: &SpaceSpec{own, m[0].spaceSpec(m[1:]...).Replicas},
+	}})
+	return evictionFixture{c, m}
+}
+
+func (h evictionFixture) setRefusedAccounts(box int, accounts ...ident.AccountID) {
+	s := h.view().BoxSettings(h.boxes[box].boxID())
+	s.RefusedAccounts = accounts
+	h.applyExpect(Done, h.boxes[box], Command{SetBoxSettings: &SetBoxSettings{s}})
+}
+
+func (h evictionFixture) notice(box int) EvictionNotice {
+	return h.view().EvictionNotices(h.boxes[box].boxID())[accountIDOf("a")]
+}
+
+func (h evictionFixture) advanceDays(box int, days int64) {
+	h.applyExpect(Done, h.boxes[box], Command{AdvanceNotice: &AdvanceNotice{accountIDOf("a"), h.notice(box).Version, 24 * days}})
+}
+
+func (h evictionFixture) markRead(box int) {
+	h.applyExpect(Done, h.boxes[0], Command{MarkNoticeRead: &MarkNoticeRead{h.boxes[box].boxID(), accountIDOf("a")}})
+}
+
+func (h evictionFixture) wantDaysLeft(box int, days time.Duration) {
+	h.t.Helper()
+	if got := h.notice(box).Remaining(); got != days*day {
+		h.t.Errorf("box %d: %v left, want %d days", box, got, days)
+	}
+}
+
+func (h evictionFixture) currentPlacement() Placement {
+	p, _ := h.view().Placement(personalSpaceID)
+	return p
+}
+
+func (h evictionFixture) evictSpace(want ResultCode, full ...ident.BoxID) {
+	h.t.Helper()
+	h.applyExpect(want, h.boxes[0], Command{MarkSpaceLost: &MarkSpaceLost{personalSpaceID, h.currentPlacement().Version, true, full}})
+}
+
+func TestEvictionNotice_StartsWhenReadOrAfterSixtyDays(t *testing.T) {
+	for readOn, left := range map[int64]time.Duration{0: 30, 59: 30, 80: 10, 95: 0} {
+		h := newEvictionFixture(t)
+		h.applyExpect(NotFound, h.boxes[0], Command{MarkNoticeRead: &MarkNoticeRead{h.boxes[1].boxID(), accountIDOf("a")}})
+		h.setRefusedAccounts(1, accountIDOf("a"))
+		h.wantDaysLeft(1, 90)
+		h.advanceDays(1, readOn/2)
+		h.advanceDays(1, readOn-readOn/2)
+		h.now += 1 << 40 // no clock matters
+		h.markRead(1)
+		h.markRead(1)
+		h.setRefusedAccounts(1, accountIDOf("a"), accountIDOf("b"))
+		h.wantDaysLeft(1, left)
+	}
+}
+
+func TestEvictionNotice_IgnoresStaleHours(t *testing.T) {
+	h := newEvictionFixture(t)
+	h.setRefusedAccounts(1, accountIDOf("a"))
+	unread := h.notice(1).Version
+	h.markRead(1)
+	h.applyExpect(Done, h.boxes[1], Command{AdvanceNotice: &AdvanceNotice{accountIDOf("a"), unread, 24}})
+	h.wantDaysLeft(1, 30)
+	h.advanceDays(1, 30)
+	stale := h.view().BoxSettings(h.boxes[1].boxID())
+	h.setRefusedAccounts(1)
+	h.applyExpect(Done, h.boxes[1], Command{SetBoxSettings: &SetBoxSettings{stale}})
+	h.wantDaysLeft(1, 90)
+}
+
+// Whoever read that another house keeps the files was not told that nothing will be left.
+func TestEvictionNotice_RestartsForLastCopy(t *testing.T) {
+	h := newEvictionFixture(t)
+	for box := range 2 {
+		h.setRefusedAccounts(box, accountIDOf("a"))
+		h.advanceDays(box, 90)
+	}
+	h.applyExpect(Done, h.boxes[0], Command{RosterChange: &RosterChange{h.lostBoxChange(h.boxes[2], h.boxes[0], h.boxes[1])}})
+	h.evictSpace(Rejected)
+	h.advanceDays(0, 0)
+	h.wantDaysLeft(0, 90)
+	h.wantDaysLeft(1, 0) // one is enough
+	h.evictSpace(Rejected)
+	h.advanceDays(0, 90)
+	h.evictSpace(Done)
+}
+
+// The keeper who refused first does not wait for another 90 days because the other's notice was over an hour sooner.
+func TestEvictionNotice_LaterExpiryDoesNotRestart(t *testing.T) {
+	h := newEvictionFixture(t)
+	h.setRefusedAccounts(0, accountIDOf("a"))
+	h.advanceDays(0, 1)
+	h.setRefusedAccounts(1, accountIDOf("a"))
+	h.setRefusedAccounts(2, accountIDOf("a"))
+	h.advanceDays(2, 90)
+	h.advanceDays(0, 88)
+	h.applyExpect(Done, h.boxes[0], Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().Version, h.currentPlacement().Replicas[:1], 4}})
+	h.wantDaysLeft(0, 1)
+}
+
+func TestEvictionNotice_RestartsForTransferredSpace(t *testing.T) {
+	h := newEvictionFixture(t)
+	h.setRefusedAccounts(0, accountIDOf("a"))
+	h.advanceDays(0, 90)
+	h.runScenario("person b, make b, owner a")
+	h.wantDaysLeft(0, 90)
+}
+
+func TestMarkSpaceLost_WillingBoxSavesLastCopy(t *testing.T) {
+	h := newEvictionFixture(t)
+	h.applyExpect(Done, h.boxes[0], Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().Version, h.currentPlacement().Replicas[:1], 4}})
+	for box := range 3 {
+		h.setRefusedAccounts(box, accountIDOf("a"))
+	}
+	h.advanceDays(0, 89)
+	h.evictSpace(Rejected)
+	h.advanceDays(0, 1)
+	h.setRefusedAccounts(2)
+	h.evictSpace(Rejected)
+	h.evictSpace(Done, h.boxes[2].boxID())
+}
+
+func TestResetLostSpace_RequiresLostSpace(t *testing.T) {
+	h := newEvictionFixture(t)
+	by := h.boxes[0]
+	resetCmd := func(id ident.ReplicaID) Command {
+		return Command{ResetLostSpace: &ResetLostSpace{personalSpaceID, h.currentPlacement().Version, by.boxID(), id}}
+	}
+	h.applyExpect(VersionConflict, by, resetCmd(9))
+	h.applyExpect(Done, by, Command{MarkSpaceLost: &MarkSpaceLost{Space: personalSpaceID, IfVersion: h.currentPlacement().Version}})
+	again := []placement.Replica{{ID: 9, Box: by.boxID(), Role: placement.Voter}}
+	h.applyExpect(Invalid, by, Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().Version, again, 10}})
+	h.applyExpect(Invalid, by, resetCmd(3))
+	if !h.view().IsSpaceLost(personalSpaceID) {
+		t.Error("not lost")
+	}
+	h.applyExpect(Done, by, resetCmd(9))
+	h.applyExpect(Done, by, Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().Version, again, 10}})
+	if p := h.currentPlacement(); h.view().IsSpaceLost(personalSpaceID) || p.Era != 1 || p.LastResetEra != 1 || p.EraFirstReplica != 9 {
+		t.Errorf("after it began anew: %+v", p)
+	}
+}
+
+func TestMarkSpaceLost_LogsSiteName(t *testing.T) {
+	h := newEvictionFixture(t)
+	by, eggs := h.boxes[0], Space{ID: siteID, Name: "eggs", Owner: accountIDOf("a"), Site: &Site{}}
+	h.applyExpect(Done, by, Command{CreateSpace: &SpaceSpec{eggs, by.spaceSpec().Replicas}})
+	p, _ := h.view().Placement(siteID)
+	h.applyExpect(Done, by, Command{MarkSpaceLost: &MarkSpaceLost{Space: siteID, IfVersion: p.Version}})
+	if last := h.view().Events(1)[0]; last.Type != "site-lost" || last.Attrs["site"] != "eggs" {
+		t.Errorf("the diary says %+v", last)
+	}
+}

@@ -1,0 +1,185 @@
+package circlestate
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/wire"
+	"redhen/raftnode/fsm/placement"
+)
+
+// MaxMergeBundleSize is the size in bytes of the largest Dowry.
+const MaxMergeBundleSize = 2 << 20
+
+// logoutsPrefix is the name below which boxes list the sessions that were ended.
+const logoutsPrefix = "logout"
+
+// MergeBundle is the records that a circle brings into another one. Passkeys, invites, petitions, the diary and
+// all that is sealed stay behind.
+type MergeBundle struct {
+	Circle ident.CircleID `cbor:"1,keyasint"`
+	Name   string         `cbor:"2,keyasint"`
+	Level  uint64         `cbor:"3,keyasint"`
+	// NextReplicaID is above all numbers that replicas of its own shard have had.
+	NextReplicaID   ident.ReplicaID                      `cbor:"4,keyasint"`
+	Boxes           []MergeBundleBox                     `cbor:"5,keyasint"`
+	Accounts        []Account                            `cbor:"6,keyasint"`
+	PendingKeys     map[ident.AccountID]PendingKeeperKey `cbor:"7,keyasint,omitempty"`
+	Spaces          []MergeBundleSpace                   `cbor:"8,keyasint,omitempty"`
+	PurgedSpaces    []ident.ShardID                      `cbor:"9,keyasint,omitempty"`
+	CompletedMerges []CompletedMerge                     `cbor:"10,keyasint,omitempty"`
+	Logouts         map[ident.BoxID][]byte               `cbor:"11,keyasint,omitempty"`
+}
+
+// MergeBundleBox is an active box with its admission, a roster.KindMergeAdmit.
+type MergeBundleBox struct {
+	Change   roster.Change `cbor:"1,keyasint"`
+	Settings BoxSettings   `cbor:"2,keyasint"`
+}
+
+// MergeBundleSpace is a space with where it is.
+type MergeBundleSpace struct {
+	Space     Space       `cbor:"1,keyasint"`
+	Placement Placement   `cbor:"2,keyasint"`
+	Links     []ShareLink `cbor:"3,keyasint,omitempty"`
+}
+
+// MergeBundle returns the records of this circle. The admissions that no keeper has signed yet name no circle.
+func (v View) MergeBundle() MergeBundle {
+	r := v.Roster()
+	e, _ := v.PendingMerge()
+	p, _ := v.Placement(ident.CircleShard)
+	d := MergeBundle{
+		Circle: r.Circle(), Name: r.Name(), Level: v.Level(), NextReplicaID: p.NextReplicaID, PurgedSpaces: v.PurgedSpaces(), CompletedMerges: v.CompletedMerges(),
+		PendingKeys: map[ident.AccountID]PendingKeeperKey{}, Logouts: map[ident.BoxID][]byte{},
+	}
+	for _, b := range r.Members() {
+		change := roster.NewMergeAdmit(admissionBody(r, b))
+		if i := e.admissionIndex(b); i >= 0 {
+			change = e.SignedAdmissions[i]
+		}
+		d.Boxes = append(d.Boxes, MergeBundleBox{change, v.BoxSettings(b.ID)})
+		if s, ok := v.SealedValue(logoutsPrefix + "/" + string(b.ID)); ok {
+			d.Logouts[b.ID] = s.Value
+		}
+	}
+	for _, a := range v.Accounts() {
+		a.Passkeys = nil // they answer only to the public name that is given up
+		d.Accounts = append(d.Accounts, a)
+		if k, ok := v.PendingKeeperKey(a.ID); ok {
+			d.PendingKeys[a.ID] = k
+		}
+	}
+	for _, s := range v.Spaces() {
+		p, _ := v.Placement(s.ID)
+		d.Spaces = append(d.Spaces, MergeBundleSpace{s, p, v.ShareLinks(s.ID)})
+	}
+	return d
+}
+
+// Redacted returns what Foresee needs, and nothing that opens anything: for a circle to which nobody has said yes yet.
+func (d MergeBundle) Redacted() MergeBundle {
+	s := MergeBundle{Circle: d.Circle, Name: d.Name, Level: d.Level, NextReplicaID: d.NextReplicaID}
+	for _, b := range d.Boxes {
+		s.Boxes = append(s.Boxes, MergeBundleBox{roster.Change{Kind: b.Change.Kind, Body: b.Change.Body}, BoxSettings{SupportedLevel: b.Settings.SupportedLevel}})
+	}
+	for _, a := range d.Accounts {
+		s.Accounts = append(s.Accounts, Account{ID: a.ID, Name: a.Name, FullName: a.FullName, KeeperKey: a.KeeperKey, Space: a.Space, Removed: a.Removed})
+	}
+	for _, p := range d.Spaces {
+		s.Spaces = append(s.Spaces, MergeBundleSpace{Space: Space{ID: p.Space.ID, Name: p.Space.Name, Owner: p.Space.Owner}})
+	}
+	return s
+}
+
+// DecodeMergeBundle reads one and checks all its limits.
+func DecodeMergeBundle(b []byte) (d MergeBundle, err error) {
+	if len(b) > MaxMergeBundleSize {
+		return d, fmt.Errorf("directory: dowry of %d bytes: %w", len(b), wire.ErrTooLarge)
+	}
+	if err = wire.Unmarshal(b, &d); err == nil {
+		err = d.check()
+	}
+	if err != nil {
+		return MergeBundle{}, fmt.Errorf("directory: dowry: %w", err)
+	}
+	return d, nil
+}
+
+// maxBundleReplicaID leaves room above the numbers of replicas that a dowry names.
+const maxBundleReplicaID = 1 << 60
+
+func (d *MergeBundle) check() error {
+	if len(d.Boxes) == 0 || len(d.Boxes) > roster.MaxBoxes || d.NextReplicaID > maxBundleReplicaID {
+		return errOutOfBounds
+	}
+	errs := []error{checkCircleID(d.Circle), roster.ValidateName(d.Name)}
+	for _, b := range d.Boxes {
+		_, err := b.Change.MergeAdmitBody()
+		errs = append(errs, err, b.Settings.check())
+	}
+	for _, a := range d.Accounts {
+		errs = append(errs, a.check())
+	}
+	for _, k := range d.PendingKeys {
+		errs = append(errs, checkSecretSizes(k.Key, k.SealedKey, []byte(k.Helper)))
+	}
+	for _, s := range d.Spaces {
+		errs = append(errs, s.check())
+	}
+	for _, m := range d.CompletedMerges {
+		errs = append(errs, m.check())
+	}
+	if slices.ContainsFunc(d.PurgedSpaces, func(id ident.ShardID) bool { return id <= ident.CircleShard }) {
+		errs = append(errs, errors.New("no space was removed by that number"))
+	}
+	return errors.Join(errs...)
+}
+
+func (s *MergeBundleSpace) check() error {
+	if len(s.Links) > MaxLinksPerSpace || len(s.Space.InitialReplicas) > placement.MaxReplicas || s.Placement.NextReplicaID > maxBundleReplicaID {
+		return errOutOfBounds
+	}
+	errs := []error{s.Space.check(), placement.ValidateReplicas(s.Placement.Replicas, s.Placement.NextReplicaID)}
+	for _, l := range s.Links {
+		errs = append(errs, (&PutLink{Link: l}).check())
+	}
+	return errors.Join(errs...)
+}
+
+func checkCircleID(id ident.CircleID) error {
+	if len(id) != 32 {
+		return fmt.Errorf("%.40q is no circle", id)
+	}
+	return errors.Join(checkHexID(string(id[:16])), checkHexID(string(id[16:])))
+}
+
+// mergeBundlePrefix is the name below which a dowry waits for its Marry, in parts.
+func mergeBundlePrefix(from ident.CircleID) string { return "dowry/" + string(from) }
+
+func mergeBundlePartName(from ident.CircleID, n int) string {
+	return mergeBundlePrefix(from) + "/" + strconv.Itoa(n)
+}
+
+// Commands returns the commands by which the inviter has its circle take the dowry, whose admissions it signs: the parts,
+// then the Marry, which has so many people at most in the circle. After a refusal, drop removes the parts.
+//
+// The ID of the Marry follows from the invite. So its first outcome is that of every try, and a refusal is for good.
+func (d MergeBundle) Commands(inviter ident.Key, invite string, maxUsers int) (parts []Command, merge, drop Command) {
+	d.Boxes = slices.Clone(d.Boxes)
+	for i, b := range d.Boxes {
+		d.Boxes[i].Change = roster.AddSignature(b.Change, inviter)
+	}
+	encoded := wire.MustMarshal(d)
+	for part := range slices.Chunk(encoded, MaxSealedValueSize) {
+		parts = append(parts, Command{PutSealed: &PutSealed{Name: mergeBundlePartName(d.Circle, len(parts)), Value: part}})
+	}
+	id := sha256.Sum256([]byte("marry " + string(d.Circle) + " " + invite))
+	merge = Command{ID: [16]byte(id[:]), MergeCircle: &MergeCircle{From: d.Circle, Parts: len(parts), Checksum: sha256.Sum256(encoded), MaxUsers: maxUsers}}
+	return parts, merge, Command{DropSealed: &DropSealed{Name: mergeBundlePrefix(d.Circle)}}
+}

@@ -1,0 +1,141 @@
+package circlestate
+
+import (
+	"errors"
+	"slices"
+
+	"redhen/provision/ident"
+)
+
+// LeaveGracePeriod is for how many milliseconds a side keeps the account and the files of a person who chose the other one.
+const LeaveGracePeriod = 30 * 24 * 60 * 60 * 1000
+
+// MaxLeaveTimerStep bounds one step of that wait, in milliseconds.
+const MaxLeaveTimerStep = 24 * 60 * 60 * 1000
+
+// StayOption says with which side a person stays after a parting, as this side sees it. The numbers are stored.
+type StayOption uint8
+
+// The choices.
+const (
+	StayOnBothSides StayOption = iota + 1
+	StayOnThisSide
+	StayOnOtherSide
+)
+
+// SideChoice is what a person chose.
+type SideChoice struct {
+	Account  ident.AccountID `cbor:"1,keyasint"`
+	SplitRev uint64          `cbor:"2,keyasint"` // CircleSplit.Rev
+	Stay     StayOption      `cbor:"3,keyasint"`
+	// ChosenAt orders the choices of one person, at whichever side they were made; about Unix milliseconds.
+	ChosenAt int64 `cbor:"4,keyasint"`
+	// Signature is their signature, by which the other side believes that they leave it.
+	Signature []byte `cbor:"5,keyasint,omitempty"`
+	// OtherSideNotified says that the other side has it, too.
+	OtherSideNotified bool `cbor:"6,keyasint,omitempty"`
+	// Elapsed is how many milliseconds of LeaveGracePeriod have passed; set by Apply.
+	Elapsed int64  `cbor:"7,keyasint,omitempty"`
+	Version uint64 `cbor:"8,keyasint,omitempty"`
+}
+
+// ChooseSide notes a choice, unless a later one is known. Nobody leaves the side on which they keep a box, or the
+// only one that got their files.
+type ChooseSide struct {
+	Choice SideChoice `cbor:"1,keyasint"`
+}
+
+// AdvanceLeaveTimer says that so many more milliseconds have passed, by the running time of the box that leads, for the Side
+// whose Version is If: no wrong clock shortens the days in which a person can undo it. After LeaveGracePeriod the account
+// is removed, with all its spaces that have no heir.
+type AdvanceLeaveTimer struct {
+	Account   ident.AccountID `cbor:"1,keyasint"`
+	IfVersion uint64          `cbor:"2,keyasint"`
+	Elapsed   int64           `cbor:"3,keyasint"`
+}
+
+// SideChoice returns what a person chose last.
+func (v View) SideChoice(id ident.AccountID) (SideChoice, bool) {
+	var s SideChoice
+	ok := v.get(sideChoiceKey(id), &s)
+	return s, ok
+}
+
+// SideChoices returns all choices, ordered by account.
+func (v View) SideChoices() []SideChoice { return allRecords[SideChoice](v, tableSideChoices) }
+
+func sideChoiceKey(id ident.AccountID) []byte { return textKey(tableSideChoices, string(id)) }
+
+func (c *ChooseSide) check() error {
+	if c.Choice.Stay < StayOnBothSides || c.Choice.Stay > StayOnOtherSide || c.Choice.ChosenAt < 0 {
+		return errors.New("no side")
+	}
+	return errors.Join(checkHexID(string(c.Choice.Account)), checkSecretSizes(c.Choice.Signature))
+}
+
+func (a *AdvanceLeaveTimer) check() error {
+	if a.Elapsed <= 0 || a.Elapsed > MaxLeaveTimerStep {
+		return errOutOfBounds
+	}
+	return checkHexID(string(a.Account))
+}
+
+func (c *ChooseSide) apply(t *txn) ResultCode {
+	s := c.Choice
+	var p CircleSplit
+	a, isActive := t.activeAccount(s.Account)
+	old, _ := t.SideChoice(s.Account)
+	switch {
+	case !isActive || !t.get(numberKey(tableCircleSplits, s.SplitRev), &p):
+		return NotFound
+	case s.ChosenAt < old.ChosenAt, s.ChosenAt == old.ChosenAt && s.Stay != old.Stay:
+		return VersionConflict
+	case s.Stay == StayOnOtherSide && t.isKeeper(a.ID):
+		return StillKeeper
+	case s.Stay == StayOnOtherSide && slices.Contains(p.SpacesOnlyHere, a.Space), s.Stay == StayOnThisSide && slices.Contains(p.SpacesOnlyThere, a.Space):
+		return Invalid
+	}
+	s.Elapsed, s.Version = 0, t.index
+	if s.ChosenAt == old.ChosenAt {
+		s.Elapsed = old.Elapsed
+	}
+	t.put(sideChoiceKey(s.Account), s)
+	return Done
+}
+
+func (w *AdvanceLeaveTimer) apply(t *txn) ResultCode {
+	s, ok := t.SideChoice(w.Account)
+	switch {
+	case !ok:
+		return NotFound
+	case s.Version != w.IfVersion || s.Stay != StayOnOtherSide:
+		return VersionConflict
+	}
+	if s.Elapsed, s.Version = s.Elapsed+w.Elapsed, t.index; s.Elapsed < LeaveGracePeriod {
+		t.put(sideChoiceKey(s.Account), s)
+		return Done
+	}
+	a, _ := t.Account(s.Account)
+	if code := (&RemoveAccount{ID: a.ID, IfVersion: a.Version}).apply(t); code != Done {
+		return code
+	}
+	t.dropSpacesOf(a, s.SplitRev)
+	return Done
+}
+
+// dropSpacesOf removes the spaces that a person leaves to nobody. One that the other side never got is only ended.
+func (t *txn) dropSpacesOf(a Account, splitRev uint64) {
+	var p CircleSplit
+	t.get(numberKey(tableCircleSplits, splitRev), &p)
+	for _, s := range t.SpacesOf(a.ID) {
+		switch _, hasHeir := s.Heir(); {
+		case s.Owner != a.ID || hasHeir:
+		case s.ID == a.Space || s.Created < p.Time && !slices.Contains(p.SpacesOnlyHere, s.ID):
+			t.purgeSpace(s)
+		case s.DeletedAt == 0:
+			s.DeletedAt = max(t.cmd.Time, 1)
+			t.putSpace(s)
+			t.recordChange(softDeleteHistoryKey(s.ID), nil)
+		}
+	}
+}

@@ -1,0 +1,33 @@
+//go:build long
+
+package raftnode_test
+
+import (
+	"cmp"
+	"fmt"
+	"testing"
+
+	"redhen/provision/testtier"
+)
+
+// TestGC_RemovesExactlyTheGarbage: whatever people do and boxes suffer, no chunk goes that
+// something at its box needs; and in the end all garbage goes.
+func TestGC_RemovesExactlyTheGarbage(t *testing.T) {
+	seeds, steps := cmp.Or(*seedsFlag, 4), 25
+	if !testtier.Long {
+		seeds, steps = 1, 8
+	}
+	for seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			withGCScenario(t, seed, func(w *gcScenario) {
+				if w.runSteps(steps); w.firstViolation != nil {
+					w.Fatal(w.firstViolation)
+				}
+				w.checkAllGarbageCollected()
+				if w.firstViolation != nil {
+					w.Fatal(w.firstViolation)
+				}
+			})
+		})
+	}
+}

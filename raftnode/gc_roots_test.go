@@ -1,0 +1,138 @@
+//go:build long
+
+package raftnode_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+)
+
+// TestGC_KeepsChunksOfPendingWrites: what only a journal names, or only an entry of the log
+// that is not applied, stays, however long it waits.
+func TestGC_KeepsChunksOfPendingWrites(t *testing.T) {
+	t.Run("journal", func(t *testing.T) { withGCScenario(t, 5, func(w *gcScenario) { w.checkJournalProtectsChunks() }) })
+	t.Run("log", func(t *testing.T) { withGCScenario(t, 6, func(w *gcScenario) { w.checkLogProtectsChunks() }) })
+}
+
+// checkJournalProtectsChunks has box a keep a write that it does not even offer, because another
+// is before it and its house is away. (Offering a write rescues its chunks.)
+func (w *gcScenario) checkJournalProtectsChunks() {
+	a, c := w.circle.Box("a"), w.circle.Box("c")
+	if _, err := a.Stat(w.ctx, w.singleCopySpace, ""); err != nil {
+		w.Fatal(err) // it must know where the space lies
+	}
+	data := randomBytes(200, 50_000)
+	content, err := a.Node.Space(w.singleCopySpace).Upload(w.ctx, bytes.NewReader(data))
+	if err != nil {
+		w.Fatal(err)
+	}
+	first, err := a.Node.Space(w.singleCopySpace).Upload(w.ctx, strings.NewReader("small"))
+	if err != nil {
+		w.Fatal(err)
+	}
+	w.circle.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
+	keep := func(op catalog.Op) catalog.WriteID {
+		out, copies, err := a.Node.Space(w.singleCopySpace).Write(w.ctx, a.Account, op, 0)
+		if err != nil || copies != 1 {
+			w.Fatalf("kept in %d houses, %v", copies, err)
+		}
+		return out.Version
+	}
+	id := keep(catalog.Op{Kind: catalog.Put, Name: "waits", Content: &first})
+	keep(catalog.Op{Kind: catalog.Put, Name: "waits", Node: catalog.NodeIDFor(id), BaseWrite: id, Content: &content})
+	time.Sleep(gcWaitTime)
+	a.CutPower()
+	if err := a.Start(); err != nil {
+		w.Fatal(err)
+	}
+	time.Sleep(gcWaitTime)
+	if !hasChunkOnDisk(a, chunk.Sum(data)) {
+		w.Error("what waits in the journal is gone")
+	}
+	w.circle.Mesh.Heal()
+	w.waitUntilIdle()
+	mustGet(w.T, w.ctx, c, w.singleCopySpace, "waits", data)
+}
+
+// checkLogProtectsChunks has a box that does not lead be slow to apply what it has in its log, longer than the lease
+// lasts that it gave for the bytes.
+func (w *gcScenario) checkLogProtectsChunks() {
+	a := waitForLeader(w.T, w.ctx, w.circle, w.replicatedSpace)
+	others := slices.DeleteFunc(slices.Clone(w.circle.AllBoxes()), func(o *raftnodetest.Box) bool { return o == a })
+	b, offline := others[0], others[1]
+	data := randomBytes(201, 50_000)
+	resume := sync.OnceFunc(b.Node.StallApply(w.replicatedSpace))
+	defer resume()
+	w.circle.Mesh.Partition([]ident.BoxID{offline.Key.BoxID()}) // a write is only brought to as many as decide it
+	mustPut(w.T, w.ctx, a, w.replicatedSpace, "slow", data)
+	w.circle.Mesh.Heal()
+	if !hasChunkOnDisk(b, chunk.Sum(data)) {
+		w.Fatal("the bytes are not there")
+	}
+	w.advanceWallClocks(20 * day)
+	time.Sleep(gcWaitTime)
+	if !hasChunkOnDisk(b, chunk.Sum(data)) {
+		w.Error("what waits in the log is gone")
+	}
+	resume()
+	w.waitUntilIdle()
+	w.circle.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+	mustGet(w.T, w.ctx, b, w.replicatedSpace, "slow", data)
+}
+
+// hasSentSnapshot reports whether a box sent a snapshot of a space.
+func hasSentSnapshot(c *raftnodetest.Circle, b *raftnodetest.Box, space ident.ShardID) bool {
+	return slices.ContainsFunc(c.Logs.Find(b.Name, "sending snapshot"), func(l raftnodetest.LogLine) bool {
+		return strings.Contains(l.Attrs, space.String())
+	})
+}
+
+// TestGC_BlockedBySnapshotsAndMissingChunks: no sweep while a snapshot is on its way from here or to
+// here, nor while this box owes chunks.
+func TestGC_BlockedBySnapshotsAndMissingChunks(t *testing.T) {
+	cfg := raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}
+	withThreeHouses(t, cfg, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		late := c.Box("c")
+		late.Crash()
+		for i := range 60 {
+			mustPut(t, ctx, c.Box("a"), space, fmt.Sprint("f", i), randomBytes(byte(i), 40_000))
+		}
+		time.Sleep(10 * time.Second) // the log is cut
+		c.Logs.Reset()
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 300 * time.Millisecond})
+		if err := late.Start(); err != nil {
+			t.Fatal(err)
+		}
+		blockedBySnapshot, blockedByMissingChunks := 0, 0
+		for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+			for _, b := range c.AllBoxes() {
+				why := b.Node.CollectGarbage(ctx)
+				switch {
+				case why != nil && strings.Contains(why.Error(), "snapshot"):
+					blockedBySnapshot++
+				case why != nil && strings.Contains(why.Error(), "owes chunks"):
+					blockedByMissingChunks++
+				case why == nil && shardStatusAt(t, ctx, b, space).MissingChunks:
+					t.Errorf("%s swept and owes chunks", b.Name)
+				case why == nil && shardStatusAt(t, ctx, late, space).Applied < 60 && hasSentSnapshot(c, b, space):
+					t.Errorf("%s swept while its snapshot was on its way", b.Name)
+				}
+			}
+		}
+		if blockedBySnapshot == 0 || blockedByMissingChunks == 0 {
+			t.Errorf("refused %d times for a snapshot, %d times for debt", blockedBySnapshot, blockedByMissingChunks)
+		}
+	})
+}

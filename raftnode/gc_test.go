@@ -1,0 +1,346 @@
+package raftnode_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"testing"
+	"testing/cryptotest"
+	"testing/synctest"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
+)
+
+// gcScenario is a random run of three boxes that sweep every minute, and remove what
+// nothing has needed for three.
+type gcScenario struct {
+	*testing.T
+	ctx             context.Context
+	circle          *raftnodetest.Circle
+	rng             *rand.Rand
+	clockOffset     time.Duration  // of the clocks on the wall of all boxes
+	replicatedSpace ident.ShardID  // at all three boxes
+	singleCopySpace ident.ShardID  // at box c alone
+	contentByName   map[string]int // names that were written, and with which content
+	firstViolation  error          // the first thing that was needed and not there
+}
+
+const (
+	day             = 24 * time.Hour
+	numFileContents = 6
+	gcWaitTime      = 14 * time.Minute // longer than anything may wait, offered snapshots too
+)
+
+// fileContent is one of a few contents, so that they come again and share chunks.
+func fileContent(i int) []byte {
+	return append(randomBytes(byte(i), 40_000), randomBytes(99, 2<<20)...)[:40_000+i%2<<20]
+}
+
+func (w *gcScenario) randomContent() []byte { return fileContent(w.rng.IntN(numFileContents)) }
+
+func newGCScenario(t *testing.T, seed uint64) *gcScenario {
+	w := &gcScenario{T: t, rng: rand.New(rand.NewPCG(seed, 5)), contentByName: map[string]int{}}
+	w.circle = raftnodetest.New(t, raftnodetest.Config{
+		Seed: seed, Logger: testLogger(), GCInterval: time.Minute, GCGracePeriod: 3 * time.Minute,
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Hour)
+	t.Cleanup(cancel)
+	w.ctx = ctx
+	for _, name := range []string{"a", "b", "c"} {
+		if _, err := w.circle.AddBox(ctx, name, name+" house"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	waitForVoterCount(t, ctx, w.circle, ident.CircleShard, 3)
+	var err error
+	if w.replicatedSpace, err = w.circle.Box("a").CreateSpace(ctx, "files"); err == nil {
+		w.singleCopySpace, err = w.circle.Box("c").CreateSpaceWithCopies(ctx, "solo", 1)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	waitForVoterCount(t, ctx, w.circle, w.replicatedSpace, 3)
+	waitForVoterCount(t, ctx, w.circle, w.singleCopySpace, 1)
+	return w
+}
+
+// checkNeededChunks notes the first chunk that something needs and that is not there.
+func (w *gcScenario) checkNeededChunks(when string) {
+	for _, b := range w.circle.RunningBoxes() {
+		if w.isMissingChunks(b) {
+			continue // it fetches what is not there
+		}
+		needed, err := b.Node.NeededChunks(w.ctx)
+		if err != nil && w.firstViolation == nil {
+			w.firstViolation = fmt.Errorf("%s: what %s needs: %w", when, b.Name, err)
+		}
+		for h := range needed {
+			if !hasChunkOnDisk(b, h) && w.firstViolation == nil && !w.isMissingChunks(b) && !hasChunkOnDisk(b, h) { // it may just be fetched
+				w.firstViolation = fmt.Errorf("%s: %s needs %v, which is not there", when, b.Name, h)
+			}
+		}
+	}
+}
+
+func (w *gcScenario) isMissingChunks(b *raftnodetest.Box) bool {
+	st, err := b.Node.Status(w.ctx)
+	if err != nil {
+		w.Fatal(err)
+	}
+	return slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.MissingChunks })
+}
+
+// runRandomStep does one thing that may happen in a circle.
+func (w *gcScenario) runRandomStep() string {
+	b := w.circle.RunningBoxes()[w.rng.IntN(len(w.circle.RunningBoxes()))]
+	name := fmt.Sprint("f", w.rng.IntN(5))
+	switch w.rng.IntN(10) {
+	case 0, 1, 2:
+		w.put(b, w.replicatedSpace, name, w.randomContent())
+		return "put"
+	case 3:
+		if _, _, err := b.Remove(w.ctx, w.replicatedSpace, name); err != nil && !errors.Is(err, catalog.ErrNotFound) {
+			w.Fatal(err)
+		}
+		return "remove"
+	case 4:
+		w.slowUpload(b, name)
+		return "slow upload"
+	case 5:
+		w.writeToOfflineHolder(name)
+		return "write to a house that is away"
+	case 6:
+		b.Crash()
+		time.Sleep(time.Minute)
+		if err := b.Start(); err != nil {
+			w.Fatal(err)
+		}
+		w.waitUntilIdle()
+		return "crash"
+	case 7:
+		w.expireTrashAndVersions()
+		return "purge"
+	}
+	time.Sleep(time.Duration(1+w.rng.IntN(8)) * time.Minute)
+	return "wait"
+}
+
+func (w *gcScenario) put(b *raftnodetest.Box, space ident.ShardID, name string, data []byte) {
+	if _, _, err := b.Put(w.ctx, space, name, data); err != nil {
+		w.Fatalf("put %s at %s: %v", name, b.Name, err)
+	}
+}
+
+// slowUpload takes longer than garbage waits, and uses bytes that may be garbage.
+func (w *gcScenario) slowUpload(b *raftnodetest.Box, name string) {
+	r, feed := io.Pipe()
+	data := append(w.randomContent(), randomBytes(50, 3<<20)...)
+	go func() {
+		half := len(data) / 2
+		feed.Write(data[:half]) // an error shows at the reader
+		time.Sleep(gcWaitTime)
+		feed.Write(data[half:])
+		feed.Close()
+	}()
+	s := b.Node.Space(w.replicatedSpace)
+	content, err := s.Upload(w.ctx, r)
+	if err != nil {
+		w.Fatal(err)
+	}
+	for h := range manifest.Walk(w.ctx, content, nil) {
+		if !hasChunkOnDisk(b, h) && w.firstViolation == nil {
+			w.firstViolation = fmt.Errorf("slow upload: %v is gone before it was written", h)
+		}
+	}
+	if w.firstViolation != nil {
+		return // the write would wait for ever
+	}
+	op := catalog.Op{Kind: catalog.Put, Content: &content, Name: name}
+	if e, err := s.Stat(w.ctx, name); err == nil {
+		op.Node, op.BaseWrite = e.Node, e.Version
+	}
+	if _, _, err := s.Write(w.ctx, b.Account, op, 0); err != nil {
+		w.Fatal(err)
+	}
+}
+
+// writeToOfflineHolder writes at a what only c may settle, while c is away and a is not apart.
+func (w *gcScenario) writeToOfflineHolder(name string) {
+	a, c := w.circle.Box("a"), w.circle.Box("c")
+	if _, err := a.Stat(w.ctx, w.singleCopySpace, ""); err != nil {
+		w.Fatal(err)
+	}
+	w.put(a, w.singleCopySpace, name+" first", w.randomContent()) // a knows where it lies
+	e, err := a.Stat(w.ctx, w.singleCopySpace, "")
+	if err != nil {
+		w.Fatal(err)
+	}
+	only := randomBytes(byte(100+w.rng.IntN(100)), 50_000) // nothing else at a needs it
+	content, err := a.Node.Space(w.singleCopySpace).Upload(w.ctx, bytes.NewReader(only))
+	if err != nil {
+		w.Fatal(err)
+	}
+	w.circle.Mesh.Partition([]ident.BoxID{c.Key.BoxID()})
+	op := catalog.Op{Kind: catalog.Put, Dir: e.Node, Name: fmt.Sprint(name, w.rng.IntN(1000)), Content: &content}
+	if _, copies, err := a.Node.Space(w.singleCopySpace).Write(w.ctx, a.Account, op, 0); err != nil || copies != 1 {
+		w.Fatalf("kept in %d houses, %v", copies, err)
+	}
+	time.Sleep(gcWaitTime)
+	w.checkNeededChunks("c is away")
+	w.circle.Mesh.Heal()
+	w.waitUntilIdle()
+}
+
+// advanceWallClocks has time pass on the wall alone.
+func (w *gcScenario) advanceWallClocks(d time.Duration) {
+	w.clockOffset += d
+	for _, b := range w.circle.AllBoxes() {
+		b.SetClockOffset(int64(w.clockOffset / time.Second))
+	}
+}
+
+// expireTrashAndVersions lets five weeks pass on the wall: what was removed or replaced goes for good.
+// The time of a catalog goes on with its writes, by a day with each at most, and not
+// with one that is older than another before it: each day's is decided on its day.
+func (w *gcScenario) expireTrashAndVersions() {
+	for i := range 36 {
+		w.advanceWallClocks(day)
+		w.put(w.circle.Box([]string{"c", "b"}[i%2]), w.replicatedSpace, "day", fmt.Append(nil, i))
+		w.put(w.circle.Box("c"), w.singleCopySpace, "day", fmt.Append(nil, i))
+		w.waitForPendingWrites()
+	}
+}
+
+// waitUntilIdle waits until everything is everywhere, and nothing is under way.
+func (w *gcScenario) waitUntilIdle() {
+	for _, space := range []ident.ShardID{w.replicatedSpace, w.singleCopySpace} {
+		if w.firstViolation == nil {
+			waitUntilOK(w.T, w.ctx, "complete", func() (bool, error) { return w.circle.AllReplicasComplete(w.ctx, space) })
+		}
+	}
+	if w.firstViolation == nil {
+		w.waitForPendingWrites()
+	}
+}
+
+// waitForPendingWrites waits until no box has a write that is not decided; else it says which.
+func (w *gcScenario) waitForPendingWrites() {
+	pending := ""
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+		if pending = w.describePendingWrites(); pending == "" {
+			return
+		}
+	}
+	stacks := make([]byte, 4<<20)
+	w.Logf("%s", stacks[:runtime.Stack(stacks, true)])
+	w.Fatalf("not in time: something waits yet: %s", pending)
+}
+
+func (w *gcScenario) describePendingWrites() string {
+	for _, b := range w.circle.RunningBoxes() {
+		st, err := b.Node.Status(w.ctx)
+		if err != nil {
+			return fmt.Sprintf("%s: %v", b.Name, err)
+		}
+		for _, sh := range st.Shards {
+			if sh.PendingWrites > 0 {
+				return fmt.Sprintf("%s: %+v", b.Name, sh)
+			}
+		}
+	}
+	return ""
+}
+
+// runSteps takes steps until a lie shows.
+func (w *gcScenario) runSteps(steps int) {
+	for range steps {
+		what := w.runRandomStep()
+		if w.checkNeededChunks(what); w.firstViolation != nil {
+			return
+		}
+	}
+}
+
+// checkAllGarbageCollected lets everything go that may, and reports what stays.
+func (w *gcScenario) checkAllGarbageCollected() {
+	for i := range 5 {
+		for _, name := range []string{"a", "b", "c"} {
+			if _, _, err := w.circle.Box(name).Remove(w.ctx, w.replicatedSpace, fmt.Sprint("f", i)); err != nil && !errors.Is(err, catalog.ErrNotFound) {
+				w.Fatal(err)
+			}
+		}
+	}
+	w.expireTrashAndVersions()
+	w.advanceWallClocks(20 * day) // leases end
+	w.waitUntilIdle()
+	time.Sleep(30 * time.Minute) // offered snapshots, then the sweeps
+	w.checkNeededChunks("at the end")
+	for _, b := range w.circle.RunningBoxes() {
+		if w.isMissingChunks(b) {
+			continue // it fetches what is not there
+		}
+		needed, err := b.Node.NeededChunks(w.ctx)
+		if err != nil {
+			w.Fatal(err)
+		}
+		for h := range b.Chunks.All() {
+			if !needed[h] {
+				st, _ := b.Node.Status(w.ctx)
+				w.Errorf("garbage is left at %s: %v; %+v", b.Name, h, st.Maintenance)
+				return
+			}
+		}
+	}
+}
+
+func withGCScenario(t *testing.T, seed uint64, fn func(*gcScenario)) {
+	cryptotest.SetGlobalRandom(t, seed)
+	synctest.Test(t, func(t *testing.T) {
+		w := newGCScenario(t, seed)
+		defer w.circle.Close()
+		defer func() {
+			if t.Failed() {
+				w.circle.Logs.Dump(t, 100)
+			}
+		}()
+		fn(w)
+	})
+}
+
+// A chunk that is condemned and comes to be needed again stays, and so does one that
+// somebody was told is here.
+func TestGC_RewrittenChunkIsRescued(t *testing.T) {
+	withGCScenario(t, 77, func(w *gcScenario) {
+		b := w.circle.Box("b")
+		w.put(b, w.replicatedSpace, "f0", w.randomContent())
+		h := chunk.Sum(fileContent(2)[:40_000])
+		w.put(b, w.replicatedSpace, "f1", fileContent(2))
+		if _, _, err := b.Remove(w.ctx, w.replicatedSpace, "f1"); err != nil {
+			w.Fatal(err)
+		}
+		w.expireTrashAndVersions()
+		w.advanceWallClocks(20 * day)
+		waitUntil(w.T, w.ctx, "condemned", func() bool { return b.Chunks.GarbageSince(h) > 0 })
+		time.Sleep(2 * time.Minute)
+		w.put(w.circle.Box("a"), w.replicatedSpace, "f2", fileContent(2))
+		w.waitUntilIdle()
+		if b.Chunks.GarbageSince(h) != 0 {
+			w.Error("it is still condemned")
+		}
+		time.Sleep(gcWaitTime)
+		if w.checkNeededChunks("later"); w.firstViolation != nil || !hasChunkOnDisk(b, h) {
+			w.Error(w.firstViolation)
+		}
+	})
+}

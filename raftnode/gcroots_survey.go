@@ -1,0 +1,169 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+)
+
+// serviceInFlightChunks is the service, of level 2, by which a box says which chunks are on their way
+// there: of all that it has leased, it relies on these alone.
+const serviceInFlightChunks = "redhen/relied/1"
+
+// surveyTimeout is how long a survey waits for the replicas here: an election fits into it.
+const surveyTimeout = 10 * time.Second
+
+// survey is a garbage.SurveyFunc. It follows the way of a content, which may begin at another box:
+// what was on its way there and is no more was committed before that box answered, and so is in the
+// catalog here after the barrier.
+func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent chunk.HolderSet, err error) {
+	if err := rs.visitInFlightChunks(ctx, visit); err != nil {
+		return 0, err
+	}
+	// mutant: clear without asking the others
+	silent = rs.visitRemoteInFlightChunks(ctx, visit)
+	rs.surveyIncomplete.Store(silent != 0 && rs.circle.Level() >= 2)
+	reps := rs.replicas.all()
+	// mutant: clear without a barrier
+	if err := rs.waitUntilUpToDate(ctx, reps); err != nil {
+		return 0, err
+	}
+	if err := rs.visitNeededChunks(ctx, visit); err != nil {
+		return 0, err
+	}
+	if err := rs.syncResolvedWrites(reps); err != nil { // a disk that takes nothing at all needs the room more
+		rs.log.Warn("settled writes may come back", "err", err)
+	}
+	return silent, rs.checkReplicaSetComplete(ctx, reps)
+}
+
+// syncResolvedWrites has journals and states note on disk what is settled: a write that a power cut brought
+// back would wait for ever for bytes that were cleared away.
+func (rs *gcRoots) syncResolvedWrites(reps map[ident.ShardID]*replica) (err error) {
+	for _, s := range rs.spaces.all() {
+		err = errors.Join(err, s.outbox.Sync())
+	}
+	for _, rep := range reps {
+		err = errors.Join(err, rep.State.Flush())
+	}
+	return err
+}
+
+// visitInFlightChunks tells the chunks that are on their way into a catalog.
+func (rs *gcRoots) visitInFlightChunks(ctx context.Context, visit func(chunk.Hash)) error {
+	rs.spaces.uploads.forEachChunk(true, visit)
+	if err := rs.visitPendingWriteChunks(ctx, visit); err != nil {
+		return err
+	}
+	for shard, rep := range rs.replicas.all() {
+		if shard == ident.CircleShard {
+			continue
+		}
+		if err := errors.Join(rep.failure(), rep.visitLogChunks(ctx, visit)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// waitUntilUpToDate waits until the replicas have all that was committed, and have let go of what was removed for good.
+func (rs *gcRoots) waitUntilUpToDate(ctx context.Context, reps map[ident.ShardID]*replica) error {
+	var all errgroup.Group
+	for shard, rep := range reps {
+		all.Go(func() error {
+			if rep.failure() != nil || !rep.Members().IsMajority(rep.reachableMembers()) {
+				return fmt.Errorf("%w: shard %s is stopped or apart", errRootsUnknown, shard)
+			}
+			waitCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
+			defer cancel()
+			if err := rs.loop.barrier(waitCtx, shard); err != nil || shard == ident.CircleShard {
+				return err
+			}
+			return rep.waitForPurgeSteps(ctx)
+		})
+	}
+	return all.Wait()
+}
+
+// waitForPurgeSteps waits for the steps in which folders and older versions end, as long as they come.
+func (r *replica) waitForPurgeSteps(ctx context.Context) error {
+	for {
+		applied, left := r.AppliedIndex(), false
+		err := r.State.View(func(rd kv.Reader) error {
+			left = catalog.View{Reader: rd}.HasPendingPurge()
+			return nil
+		})
+		if err != nil || !left {
+			return err
+		}
+		waitCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
+		err = r.waitForIndex(waitCtx, applied+1)
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// checkReplicaSetComplete says why these replicas may not be all that this box answers for.
+func (rs *gcRoots) checkReplicaSetComplete(ctx context.Context, reps map[ident.ShardID]*replica) error {
+	if quarantined := rs.health.QuarantinedJournals(); len(quarantined) > 0 {
+		return fmt.Errorf("shard %s: %w", quarantined[0].Space, ErrJournalCorrupt)
+	}
+	if !maps.Equal(reps, rs.replicas.all()) {
+		return fmt.Errorf("%w: replicas came or went", errRootsUnknown)
+	}
+	if err := rs.loop.checkTransfersOnLoop(ctx); err != nil {
+		return err
+	}
+	return rs.circle.ViewCircleState(func(v circlestate.View) error {
+		for _, space := range v.Spaces() {
+			p, _ := v.Placement(space.ID)
+			for _, r := range p.Replicas {
+				if r.Box == rs.cfg.Box && reps[space.ID] == nil {
+					return fmt.Errorf("%w: shard %s is yet to begin here", errRootsUnknown, space.ID)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// visitRemoteInFlightChunks tells what is on its way at the other boxes, and returns those that did not say.
+func (rs *gcRoots) visitRemoteInFlightChunks(ctx context.Context, visit func(chunk.Hash)) (silent chunk.HolderSet) {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	var mu sync.Mutex // guards tell and silent
+	var all sync.WaitGroup
+	for _, box := range rs.peers.OtherMembers() {
+		all.Go(func() {
+			hs, err := callList[chunk.Hash](ctx, rs.circle, box, serviceInFlightChunks, struct{}{})
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				silent |= chunk.HolderSetOf(string(box))
+			}
+			for _, h := range hs {
+				visit(h)
+			}
+		})
+	}
+	all.Wait()
+	return silent
+}
+
+func (rs *gcRoots) serveInFlightChunks(ctx context.Context, _ ident.BoxID, _ struct{}) (hs []chunk.Hash, err error) {
+	err = rs.visitInFlightChunks(ctx, func(h chunk.Hash) { hs = append(hs, h) })
+	return hs, err
+}

@@ -1,0 +1,510 @@
+package raftnode_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+)
+
+// withThreeHouses runs a test in a circle of three houses with one space.
+func withThreeHouses(t *testing.T, cfg raftnodetest.Config, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID)) {
+	withCircleConfig(t, cfg, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
+		fn(t, ctx, c, createSpace(t, ctx, c, 3))
+	})
+}
+
+func waitUntilOK(t *testing.T, ctx context.Context, what string, ok func() (bool, error)) {
+	t.Helper()
+	waitUntil(t, ctx, what, func() bool {
+		good, err := ok()
+		return good && err == nil
+	})
+}
+
+func shardStatusAt(t *testing.T, ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) raftnode.ShardStatus {
+	t.Helper()
+	st, err := b.Node.Status(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, sh := range st.Shards {
+		if sh.Shard == shard {
+			return sh
+		}
+	}
+	return raftnode.ShardStatus{}
+}
+
+func waitForLeader(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shard ident.ShardID) *raftnodetest.Box {
+	t.Helper()
+	var found *raftnodetest.Box
+	waitUntil(t, ctx, "a leader", func() bool {
+		for _, b := range c.RunningBoxes() {
+			if shardStatusAt(t, ctx, b, shard).IsLeader {
+				found = b
+			}
+		}
+		return found != nil
+	})
+	return found
+}
+
+// TestApply_UnknownEntryStopsOneShard guards that an entry is never skipped, and that
+// the other shards go on.
+func TestApply_UnknownEntryStopsOneShard(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		other, err := c.Box("a").CreateSpace(ctx, "other")
+		if err != nil {
+			t.Fatal(err)
+		}
+		waitForVoterCount(t, ctx, c, other, 3)
+		mustPut(t, ctx, c.Box("a"), space, "before", []byte("1"))
+		if err := waitForLeader(t, ctx, c, space).Node.ProposeRaw(space, 77, []byte("from the future")); err != nil {
+			t.Fatal(err)
+		}
+		for _, b := range c.AllBoxes() {
+			waitUntil(t, ctx, "the shard stopped at "+b.Name, func() bool {
+				return strings.Contains(shardStatusAt(t, ctx, b, space).FailureReason, "does not know")
+			})
+			mustPut(t, ctx, b, other, "at "+b.Name, []byte("goes on"))
+		}
+		for _, b := range c.AllBoxes() { // and it is not skipped by a restart
+			b.Crash()
+			if err := b.Start(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, b := range c.AllBoxes() {
+			waitUntil(t, ctx, "the shard stopped again at "+b.Name, func() bool {
+				return strings.Contains(shardStatusAt(t, ctx, b, space).FailureReason, "does not know")
+			})
+			mustPut(t, ctx, b, other, "again at "+b.Name, []byte("goes on"))
+		}
+	})
+}
+
+// TestStoppedReplica_ForwardsToPeers guards that a box whose own replica stopped
+// still reads and writes the space.
+func TestStoppedReplica_ForwardsToPeers(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		b := waitForLeader(t, ctx, c, space)
+		mustPut(t, ctx, b, space, "before", []byte("1"))
+		b.Node.StopReplica(space, errors.New("stopped by the test"))
+		mustPut(t, ctx, b, space, "while a leader is found", []byte("2"))
+		waitUntilOK(t, ctx, "settled", func() (bool, error) { return c.AllWritesResolved(ctx, space) })
+		if copies := mustPut(t, ctx, b, space, "after", []byte("2")); copies < 2 {
+			t.Errorf("kept in %d houses, want 2: the others work", copies)
+		}
+		mustGet(t, ctx, b, space, "after", []byte("2"))
+		mustGet(t, ctx, b, space, "before", []byte("1"))
+	})
+}
+
+func TestWrite_RetryIsAppliedOnce(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		a := c.Box("a")
+		w := catalog.Write{ID: catalog.WriteID{Box: a.Key.BoxID(), Incarnation: 5, Seq: 1}, Op: mkdirOp("once"), Author: a.Account}
+		first, err := a.Node.CommitWriteDirectly(ctx, space, w)
+		if err != nil || first.Status != catalog.Done {
+			t.Fatal(first, err)
+		}
+		if _, _, err := a.Remove(ctx, space, "once"); err != nil {
+			t.Fatal(err)
+		}
+		again, err := a.Node.CommitWriteDirectly(ctx, space, w)
+		if err != nil || again != first {
+			t.Errorf("the second time: got %+v, %v; want %+v", again, err, first)
+		}
+		if _, err := a.Stat(ctx, space, "once"); !errors.Is(err, catalog.ErrNotFound) {
+			t.Errorf("it took effect again: %v", err)
+		}
+	})
+}
+
+// TestWrite_RetryReportsOnlyChunkHolders: who offers it again is not told of more
+// houses than have its bytes, however many vote by now.
+func TestWrite_RetryReportsOnlyChunkHolders(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		a := c.Box("a")
+		waitUntilOK(t, ctx, "settled", func() (bool, error) { return c.AllWritesResolved(ctx, space) })
+		op, err := a.PreparePut(ctx, space, "film", bytes.Repeat([]byte("cluck "), 50_000))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := catalog.Write{ID: catalog.WriteID{Box: a.Key.BoxID(), Incarnation: 5, Seq: 1}, Op: op, Author: a.Account}
+		for _, tt := range []struct{ at, want int }{{3, 2}, {1, 1}, {0, 1}, {2, 2}} {
+			if copies, err := a.Node.CommitWriteWithHolders(ctx, space, w, tt.at); err != nil || copies != tt.want {
+				t.Errorf("bytes at %d boxes: kept in %d houses, %v; want %d", tt.at, copies, err, tt.want)
+			}
+		}
+	})
+}
+
+func areAllShardsAsleep(t *testing.T, ctx context.Context, c *raftnodetest.Circle, shards int) bool {
+	t.Helper()
+	for _, b := range c.RunningBoxes() {
+		st, err := b.Node.Status(ctx)
+		if err != nil || len(st.Shards) != shards {
+			return false
+		}
+		for _, sh := range st.Shards {
+			if !sh.Asleep {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// TestIdleShard_DigestMismatchWakesPeers guards that a replica that is awake alone, as one that
+// missed the word to sleep, does not stay so.
+func TestIdleShard_DigestMismatchWakesPeers(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		waitUntil(t, ctx, "all sleep", func() bool { return areAllShardsAsleep(t, ctx, c, 2) })
+		term := shardStatusAt(t, ctx, c.Box("a"), space).Term
+		for _, b := range c.AllBoxes() {
+			b.Node.WakeReplicaSilently(space)
+			time.Sleep(500 * time.Millisecond)
+			waitUntil(t, ctx, "all sleep again", func() bool { return areAllShardsAsleep(t, ctx, c, 2) })
+		}
+		if now := shardStatusAt(t, ctx, c.Box("a"), space).Term; now != term {
+			t.Errorf("term %d became %d: waking must not cost an election", term, now)
+		}
+	})
+}
+
+// TestPromotion_RequiresAllChunks guards that a box that lacks bytes gets no vote.
+func TestPromotion_RequiresAllChunks(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+		space := createSpace(t, ctx, c, 2)
+		mustPut(t, ctx, c.Box("a"), space, "large", patternBytes(5<<20))
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond}) // nothing comes before the disk is full
+		third, err := c.AddBox(ctx, "c", "c house")
+		if err != nil {
+			t.Fatal(err)
+		}
+		third.Disk.SetFull(true)
+		waitUntil(t, ctx, "c holds a replica", func() bool { return shardStatusAt(t, ctx, third, space).Applied > 1 })
+		time.Sleep(time.Minute)
+		if !shardStatusAt(t, ctx, third, space).MissingChunks {
+			t.Error("c has no room for the bytes, and does not say that it owes them")
+		}
+		if ok, _ := c.HasVoters(ctx, space, "a", "b"); !ok {
+			t.Error("c votes, and owes")
+		}
+		third.Disk.SetFull(false)
+		waitForVoterCount(t, ctx, c, space, 3)
+		if sh := shardStatusAt(t, ctx, third, space); sh.MissingChunks {
+			t.Error("c votes, and owes")
+		}
+	})
+}
+
+// TestVote_SurvivesPowerCut guards that who voted in a term knows it after a power cut.
+func TestVote_SurvivesPowerCut(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		vote := func(b *raftnodetest.Box) (term, vote uint64) {
+			hs, _, err := b.Log.ShardStorage(space).InitialState()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return hs.GetTerm(), hs.GetVote()
+		}
+		voted := 0
+		for _, b := range c.AllBoxes() {
+			term, before := vote(b)
+			b.CutPower()
+			if err := b.Start(); err != nil {
+				t.Fatal(err)
+			}
+			if again, after := vote(b); again != term || after != before {
+				t.Errorf("%s voted for %d in term %d, and for %d in term %d after a restart", b.Name, before, term, after, again)
+			}
+			if before != 0 {
+				voted++
+			}
+		}
+		if voted < 2 {
+			t.Errorf("%d of three have voted, and there is a leader", voted)
+		}
+	})
+}
+
+// TestVoterSwap_IsOneJointChange guards that a replacement never lowers the number of voters.
+func TestVoterSwap_IsOneJointChange(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		mustPut(t, ctx, c.Box("b"), space, "x", patternBytes(100_000))
+		if err := c.Box("a").Destroy(); err != nil {
+			t.Fatal(err)
+		}
+		d, err := c.AddBox(ctx, "d", "d house")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.DeclareLost(ctx, "a", d.Key.BoxID()); err != nil {
+			t.Fatal(err)
+		}
+		waitUntilOK(t, ctx, "d votes", func() (bool, error) { return c.HasVoters(ctx, space, "b", "c", "d") })
+		joint := 0
+		for _, l := range c.Logs.Find("", "conf change proposed") {
+			if !strings.Contains(l.Attrs, space.String()) {
+				continue
+			}
+			_, change, _ := strings.Cut(l.Attrs, "change=")
+			if strings.Contains(change, "r") && !strings.Contains(change, "v") {
+				t.Errorf("a voter was removed alone: %s", change)
+			}
+			if strings.Contains(change, "r") && strings.Contains(change, "v") {
+				joint++
+			}
+		}
+		if joint == 0 {
+			t.Error("no change put one voter in the place of another")
+		}
+	})
+}
+
+// TestSnapshot_ResumesInterruptedTransfer guards that a large state that was cut off on its way is
+// not sent again from its beginning.
+func TestSnapshot_ResumesInterruptedTransfer(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		late := c.Box("c")
+		late.Crash()
+		for i := range 200 {
+			mustPut(t, ctx, c.Box("a"), space, fmt.Sprintf("f%d", i), append(patternBytes(15_000), byte(i), byte(i>>8)))
+		}
+		from := waitForLeader(t, ctx, c, space)
+		for _, b := range []*raftnodetest.Box{c.Box("a"), c.Box("b")} {
+			c.Mesh.SetUploadRate(b.Key.BoxID(), 120_000)
+		}
+		time.Sleep(10 * time.Second) // the log is cut
+		if err := late.Start(); err != nil {
+			t.Fatal(err)
+		}
+		have := int64(0)
+		for i := range 2 { // what was on its way at a cut still fills the thin line for seconds
+			time.Sleep(12 * time.Second)
+			c.Mesh.CutLink(from.Key.BoxID(), late.Key.BoxID())
+			time.Sleep(300 * time.Millisecond)
+			now := snapshotBytesReceived(t, late, space)
+			if now <= have {
+				t.Errorf("at cut %d there are %d bytes of the state, before it were %d", i+1, now, have)
+			}
+			have = now
+			c.Mesh.RestoreLink(from.Key.BoxID(), late.Key.BoxID())
+		}
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+		waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.StatesEqual(space) })
+	})
+}
+
+// snapshotBytesReceived returns how much of a snapshot has come.
+func snapshotBytesReceived(t *testing.T, b *raftnodetest.Box, space ident.ShardID) (size int64) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(b.Dir(), "shards", space.String()+"-*.db.received-*"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range files {
+		info, err := os.Stat(f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		size += info.Size()
+	}
+	return size
+}
+
+// TestSnapshot_RecoversFromLostResponse guards that a leader does not wait for an answer
+// that was lost on its way.
+func TestSnapshot_RecoversFromLostResponse(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		late := c.Box("c")
+		late.Crash()
+		for i := range 60 {
+			mustPut(t, ctx, c.Box("a"), space, fmt.Sprintf("f%d", i), []byte("x"))
+		}
+		time.Sleep(10 * time.Second) // the log is cut
+		var cut atomic.Bool
+		c.Mesh.SetFrameFilter(func(from, _ ident.BoxID, _ []byte) bool { return !cut.Load() || from != late.Key.BoxID() })
+		if err := late.Start(); err != nil {
+			t.Fatal(err)
+		}
+		for shardStatusAt(t, ctx, late, space).Applied < 60 {
+			if ctx.Err() != nil {
+				t.Fatal("the snapshot never came")
+			}
+			cut.Store(len(snapshotSendLogLines(c, space)) > 0)
+			time.Sleep(5 * time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		cut.Store(false)
+		mustPut(t, ctx, c.Box("a"), space, "more", []byte("y"))
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+	})
+}
+
+// TestSnapshot_RecoversFromLostMessage guards the same for the message that tells of it.
+func TestSnapshot_RecoversFromLostMessage(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		late := c.Box("c")
+		late.Crash()
+		for i := range 60 {
+			mustPut(t, ctx, c.Box("a"), space, fmt.Sprintf("f%d", i), []byte("x"))
+		}
+		time.Sleep(10 * time.Second) // the log is cut
+		var lost atomic.Int64
+		c.Mesh.SetFrameFilter(func(_, to ident.BoxID, _ []byte) bool {
+			drop := to == late.Key.BoxID() && len(snapshotSendLogLines(c, space)) == 1 && lost.Load() == 0
+			if drop {
+				lost.Add(1)
+			}
+			return !drop
+		})
+		if err := late.Start(); err != nil {
+			t.Fatal(err)
+		}
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+		if lost.Load() != 1 {
+			t.Error("no message was lost")
+		}
+	})
+}
+
+func snapshotSendLogLines(c *raftnodetest.Circle, space ident.ShardID) []raftnodetest.LogLine {
+	return slices.DeleteFunc(c.Logs.Find("", "sending snapshot"), func(l raftnodetest.LogLine) bool {
+		return !strings.Contains(l.Attrs, space.String())
+	})
+}
+
+// TestRead_RepairsCorruptChunkFromPeer is a read of a damaged chunk.
+func TestRead_RepairsCorruptChunkFromPeer(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		mustPut(t, ctx, c.Box("a"), space, "photo", patternBytes(2<<20))
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+		b := c.Box("b")
+		corruptAllChunks(t, b)
+		mustGet(t, ctx, b, space, "photo", patternBytes(2<<20))
+		if sh := shardStatusAt(t, ctx, b, space); sh.Repairs == 0 || sh.FailureReason != "" {
+			t.Errorf("status: mended %d, stopped %q; want mended chunks", sh.Repairs, sh.FailureReason)
+		}
+		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		mustGet(t, ctx, b, space, "photo", patternBytes(2<<20)) // it is whole here again
+	})
+}
+
+func corruptAllChunks(t *testing.T, b *raftnodetest.Box) {
+	t.Helper()
+	files := b.ChunkFiles()
+	for _, f := range files {
+		if err := b.Disk.CorruptFile(f, func(data []byte) { data[len(data)/2] ^= 1 }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(files) == 0 {
+		t.Fatal("no chunks")
+	}
+}
+
+// TestFullDisk_RejectsWritesAndRecovers guards that a box without room says so, loses
+// nothing, and goes on when there is room.
+func TestFullDisk_RejectsWritesAndRecovers(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		a := c.Box("a")
+		mustPut(t, ctx, a, space, "before", patternBytes(1<<20))
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+		for _, b := range c.AllBoxes() {
+			b.Disk.SetFull(true)
+		}
+		if _, _, err := a.Put(ctx, space, "large", append(patternBytes(3<<20), 1)); !errors.Is(err, chunk.ErrDiskFull) {
+			t.Errorf("a large file on a full disk: %v, want chunk.ErrFull", err)
+		}
+		mustGet(t, ctx, a, space, "before", patternBytes(1<<20))
+		c.Box("b").Disk.SetFull(false)
+		for _, b := range c.AllBoxes() {
+			b.Disk.SetFull(false)
+		}
+		mustPut(t, ctx, a, space, "large", append(patternBytes(3<<20), 1))
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+		for _, b := range c.AllBoxes() {
+			mustGet(t, ctx, b, space, "large", append(patternBytes(3<<20), 1))
+		}
+	})
+}
+
+// TestFullDisk_DoesNotAffectOtherHouses guards that one full house costs nobody else
+// anything, follower or leader; that it says so at once instead of keeping people
+// waiting; and that it goes on by itself, without a restart.
+func TestFullDisk_DoesNotAffectOtherHouses(t *testing.T) {
+	for name, leads := range map[string]bool{"follower": false, "leader": true} {
+		t.Run(name, func(t *testing.T) {
+			withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 2000, CompactionThreshold: 16}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+				checkOneFullHouse(t, ctx, c, space, leads)
+			})
+		})
+	}
+}
+
+func checkOneFullHouse(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID, leads bool) {
+	full := waitForLeader(t, ctx, c, space)
+	i := slices.Index(c.AllBoxes(), full)
+	other := c.AllBoxes()[(i+1)%3]
+	if !leads {
+		full, other = other, full
+	}
+	full.Disk.SetFull(true)
+	files := 0
+	for ; !full.Log.IsDiskFull() || files < 150; files++ {
+		if files > 1000 {
+			t.Fatal("the log never needed room: this test has lost its point")
+		}
+		copies := 1
+		for try := 0; copies < 2 && try < 3; try++ { // while a full leader hands over, a write may be kept here first
+			copies = mustPut(t, ctx, other, space, fmt.Sprintf("f%d", files), append(patternBytes(14_000), byte(files)))
+		}
+		if copies < 2 && !full.Log.IsDiskFull() {
+			t.Fatalf("f%d: kept in %d houses", files, copies)
+		}
+	}
+	waitUntilOK(t, ctx, "a leader with room", func() (bool, error) {
+		if !leads {
+			return true, nil
+		}
+		third := c.AllBoxes()[3-i-slices.Index(c.AllBoxes(), other)]
+		return c.AgreeOnLeader(ctx, space, other.Name, third.Name)
+	})
+	if copies := mustPut(t, ctx, other, space, "meanwhile", []byte("meanwhile")); copies < 2 {
+		t.Errorf("meanwhile: kept in %d houses", copies)
+	}
+	begun := time.Now()
+	if _, _, err := full.Put(ctx, space, "small", []byte("small")); !errors.Is(err, chunk.ErrDiskFull) || time.Since(begun) > time.Second {
+		t.Errorf("a small file at the full box: %v after %v, want chunk.ErrFull at once", err, time.Since(begun))
+	}
+	mustGet(t, ctx, full, space, "f0", append(patternBytes(14_000), 0))
+	if err := full.ExitError(); err != nil {
+		t.Fatalf("the full box ended: %v", err)
+	}
+	full.Disk.SetFull(false)
+	waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+	waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.StatesEqual(space) })
+	mustPut(t, ctx, full, space, "small", []byte("small"))
+	mustGet(t, ctx, full, space, "meanwhile", []byte("meanwhile"))
+}

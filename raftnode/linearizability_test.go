@@ -1,0 +1,167 @@
+package raftnode_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/raftnodetest"
+)
+
+// registerHistory is what people did with a few files that are only read and put over what
+// was read: registers with compare-and-set.
+type registerHistory struct {
+	mu           sync.Mutex // guards what follows
+	logicalTime  int64      // counts calls and returns: their order is that of real time
+	lastClientID int
+	ops          []porcupine.Operation
+}
+
+// registerInput is a read when Put is zero.
+type registerInput struct {
+	FileName                string
+	BaseVersion, NewVersion catalog.WriteID
+}
+
+// registerOutput is what became of it; Unknown when the caller was never told.
+type registerOutput struct {
+	ReadVersion    catalog.WriteID
+	Succeeded      bool
+	OutcomeUnknown bool
+}
+
+func registerModel() porcupine.Model {
+	return porcupine.Model{
+		Partition: func(ops []porcupine.Operation) [][]porcupine.Operation {
+			byName := map[string][]porcupine.Operation{}
+			for _, op := range ops {
+				name := op.Input.(registerInput).FileName
+				byName[name] = append(byName[name], op)
+			}
+			var parts [][]porcupine.Operation
+			for _, part := range byName {
+				parts = append(parts, part)
+			}
+			return parts
+		},
+		Init: func() any { return catalog.WriteID{} },
+		Step: func(state, input, output any) (bool, any) {
+			now, call, ret := state.(catalog.WriteID), input.(registerInput), output.(registerOutput)
+			if call.NewVersion.IsZero() {
+				return ret.ReadVersion == now, now
+			}
+			did := call.BaseVersion == now
+			if did {
+				now = call.NewVersion
+			}
+			return ret.OutcomeUnknown || ret.Succeeded == did, now
+		},
+		DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v -> %+v", input, output) },
+	}
+}
+
+func (h *registerHistory) nextTimestamp() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.logicalTime++
+	return h.logicalTime
+}
+
+func (h *registerHistory) recordOp(call int64, in registerInput, out registerOutput) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.logicalTime++
+	end := h.logicalTime
+	if out.OutcomeUnknown {
+		end = math.MaxInt64 // it may still come to pass
+	}
+	h.lastClientID++
+	h.ops = append(h.ops, porcupine.Operation{ClientId: h.lastClientID, Input: in, Call: call, Output: out, Return: end})
+}
+
+// checkLinearizable reports whether all of it could have happened one after the other.
+func (h *registerHistory) checkLinearizable(t *testing.T) {
+	t.Helper()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, part := range registerModel().Partition(h.ops) {
+		if !porcupine.CheckOperations(registerModel(), part) {
+			t.Errorf("%s: reads and writes are not linearizable", part[0].Input.(registerInput).FileName)
+			for _, op := range part {
+				t.Logf("%d–%d %s", op.Call, op.Return, registerModel().DescribeOperation(op.Input, op.Output))
+			}
+		}
+	}
+}
+
+var errJournalNotEmpty = errors.New("not together")
+
+// readRegister reads a register at a box that holds the space and has nothing of
+// its own that is not settled.
+func (w *testEnv) readRegister(ctx context.Context, b *raftnodetest.Box, i int) {
+	_, _ = w.barrierRead(ctx, b, fmt.Sprintf("register%d", i)) // recorded when it was one
+}
+
+func (w *testEnv) barrierRead(ctx context.Context, b *raftnodetest.Box, name string) (catalog.Entry, error) {
+	n, err := b.RunningNode()
+	if err != nil {
+		return catalog.Entry{}, err
+	}
+	runID, call := b.Generation(), w.registerOps.nextTimestamp()
+	if err := n.Space(w.space).Barrier(ctx); err != nil {
+		return catalog.Entry{}, err
+	}
+	e, err := b.Stat(ctx, w.space, name)
+	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
+		return e, err
+	}
+	st, err := n.Status(ctx)
+	if err != nil {
+		return e, err
+	}
+	for _, sh := range st.Shards {
+		if sh.Shard == w.space && sh.JournaledWrites > 0 {
+			return e, errJournalNotEmpty
+		}
+	}
+	if b.Generation() != runID || runID%2 == 0 {
+		return e, raftnodetest.ErrBoxDown
+	}
+	w.registerOps.recordOp(call, registerInput{FileName: name}, registerOutput{ReadVersion: e.Version})
+	return e, nil
+}
+
+func (w *testEnv) writeRegister(ctx context.Context, b *raftnodetest.Box, i, n int) {
+	name := fmt.Sprintf("register%d", i)
+	base, err := w.barrierRead(ctx, b, name)
+	if err != nil {
+		return
+	}
+	op, err := b.PreparePut(ctx, w.space, name, fmt.Appendf(nil, "<%d>", n))
+	if err != nil || op.BaseWrite != base.Version {
+		return
+	}
+	runID, call := b.Generation(), w.registerOps.nextTimestamp()
+	node, err := b.RunningNode()
+	if err != nil {
+		return
+	}
+	out, copies, err := node.Space(w.space).Write(ctx, b.Account, op, 0)
+	if out.Version.IsZero() {
+		return // not even accepted
+	}
+	known := err == nil && copies > 1 && b.Generation() == runID && runID%2 == 1
+	w.registerOps.recordOp(call, registerInput{name, op.BaseWrite, out.Version}, registerOutput{Succeeded: out.Status == catalog.Done, OutcomeUnknown: !known})
+	if err == nil && b.Generation() == runID && runID%2 == 1 {
+		w.mu.Lock()
+		w.ackedWrites = append(w.ackedWrites, ackedWrite{out.Version, b.Name, runID, copies, fmt.Sprintf("<%d>", n), true, time.Now()})
+		w.mu.Unlock()
+	}
+}

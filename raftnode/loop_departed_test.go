@@ -1,0 +1,44 @@
+package raftnode_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/raftnodetest"
+)
+
+// The other keepers declare the leader stolen while it runs, all in the same instant. Their boxes
+// elect a new leader, whether the shard was asleep or not.
+func TestStolenLeader_IsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		c := raftnodetest.New(t, raftnodetest.Config{Seed: 1, Logger: testLogger()})
+		defer c.Close()
+		for _, name := range []string{"a", "b", "c"} {
+			if _, err := c.AddBox(ctx, name, name+" house"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 5 * time.Millisecond})
+		waitUntilOK(t, ctx, "a leads", func() (bool, error) { return c.IsLeader(ctx, ident.CircleShard, "a") })
+		if err := c.DeclareStolen(ctx, "a"); err != nil {
+			t.Fatal(err)
+		}
+		waitUntilOK(t, ctx, "the theft counts", func() (bool, error) { return c.Box("b").RosterEntry(c.Box("a")).Status == roster.StatusStolen, nil })
+		began := time.Now()
+		if err := c.Box("b").CommitCommand(ctx, circlestate.Command{LogEvent: &circlestate.Event{Type: "after-the-theft"}}); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took > 10*time.Second {
+			t.Errorf("the next decision took %v", took)
+		}
+	})
+}

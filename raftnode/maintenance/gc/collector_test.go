@@ -1,0 +1,350 @@
+package gc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"redhen/provision/testtier"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/vfs/vfstest"
+)
+
+func TestBloomFilter_HasNoFalseNegatives(t *testing.T) {
+	const n = 20_000
+	m := newBloomFilter(n)
+	hash := func(i int) chunk.Hash { return chunk.Sum(fmt.Append(nil, i)) }
+	for i := range n {
+		m.add(hash(i))
+	}
+	falsePositives := 0
+	for i := range n {
+		if !m.mayContain(hash(i)) {
+			t.Fatalf("%d is forgotten", i)
+		}
+		if m.mayContain(hash(n + i)) {
+			falsePositives++
+		}
+	}
+	if falsePositives > n/200 {
+		t.Errorf("%d of %d are taken for needed", falsePositives, n)
+	}
+}
+
+// testEnv is a box as a Collector sees it, and what is true of it.
+type testEnv struct {
+	t           *testing.T
+	seed        uint64
+	rng         *rand.Rand
+	disk        *vfstest.Disk
+	store       *chunk.Store
+	collector   *Collector
+	runningTime int64 // milliseconds
+	wallTime    int64 // milliseconds; it jumps
+
+	chunkData    map[chunk.Hash][]byte
+	catalogRefs  map[chunk.Hash]bool // as of the last applied entry
+	logRefs      map[chunk.Hash]bool // entries that are not applied
+	journalRefs  map[chunk.Hash]bool
+	uploadRefs   map[chunk.Hash]bool // in flight: lost by a crash
+	leaseExpiry  map[chunk.Hash]int64
+	lastNeededAt map[chunk.Hash]int64 // running time of the last moment at which it was needed
+	blockedErr   error
+	duringSweep  func() // happens between the question and the removal
+	omittedRoot  string // the mutant: what Needed leaves out
+	listingFails bool   // Needed cannot know
+}
+
+var errPowerLoss = errors.New("the power went")
+
+const (
+	testGracePeriod = 7 * 24 * time.Hour
+	hourMillis      = int64(time.Hour / time.Millisecond)
+)
+
+func newTestEnv(t *testing.T, seed uint64) *testEnv {
+	w := &testEnv{
+		t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 3)), disk: vfstest.New(seed), runningTime: 1, wallTime: 1 << 40,
+		chunkData: map[chunk.Hash][]byte{}, catalogRefs: map[chunk.Hash]bool{}, logRefs: map[chunk.Hash]bool{}, journalRefs: map[chunk.Hash]bool{},
+		uploadRefs: map[chunk.Hash]bool{}, leaseExpiry: map[chunk.Hash]int64{}, lastNeededAt: map[chunk.Hash]int64{},
+	}
+	w.openStore()
+	return w
+}
+
+func (w *testEnv) openStore() {
+	var err error
+	w.store, err = chunk.Open(chunk.Config{
+		FS: w.disk, Dir: "chunks", Logger: slog.New(slog.DiscardHandler),
+		Now: func() time.Time { return time.UnixMilli(w.wallTime) },
+	})
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.collector = New(Config{
+		Chunks: w.store, ListNeeded: w.listNeeded, Now: func() int64 { return w.runningTime }, Logger: slog.New(slog.DiscardHandler),
+		CheckBlocked: func(context.Context) error {
+			store := w.store
+			if w.blockedErr == nil && w.duringSweep != nil {
+				w.duringSweep()
+			}
+			if w.store != store {
+				return errPowerLoss // this sweep ends with its process
+			}
+			return w.blockedErr
+		},
+	})
+}
+
+func (w *testEnv) rootSets() map[string]map[chunk.Hash]bool {
+	return map[string]map[chunk.Hash]bool{"upload": w.uploadRefs, "journal": w.journalRefs, "log": w.logRefs, "catalog": w.catalogRefs}
+}
+
+func (w *testEnv) listNeeded(_ context.Context, visit func(chunk.Hash)) error {
+	for _, name := range []string{"upload", "journal", "log", "catalog"} {
+		for h := range w.rootSets()[name] {
+			if name != w.omittedRoot {
+				visit(h)
+			}
+		}
+	}
+	if w.listingFails {
+		return errors.New("a listing is missing")
+	}
+	return nil
+}
+
+// isNeeded is the truth.
+func (w *testEnv) isNeeded(h chunk.Hash) bool {
+	for _, set := range w.rootSets() {
+		if set[h] {
+			return true
+		}
+	}
+	return w.leaseExpiry[h] > w.wallTime
+}
+
+// applyRandomEvent does one thing that may happen on a box.
+func (w *testEnv) applyRandomEvent() {
+	body := fmt.Appendf(nil, "chunk %d", w.rng.IntN(12))
+	h := chunk.Sum(body)
+	switch w.rng.IntN(12) {
+	case 0, 1: // somebody uploads
+		if _, err := w.store.Put(body); err != nil {
+			w.t.Fatal(err)
+		}
+		w.chunkData[h], w.uploadRefs[h] = body, true
+	case 2: // what was uploaded is written
+		moveRandomChunks(w.rng, w.uploadRefs, w.journalRefs)
+	case 3:
+		moveRandomChunks(w.rng, w.journalRefs, w.logRefs)
+	case 4:
+		moveRandomChunks(w.rng, w.logRefs, w.catalogRefs)
+	case 5: // purged
+		moveRandomChunks(w.rng, w.catalogRefs, map[chunk.Hash]bool{})
+	case 6: // another box asks whether it is here, and relies on the answer
+		have, err := w.store.Lease([]chunk.Hash{h}, w.wallTime+7*24*hourMillis)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		if have[0] {
+			w.leaseExpiry[h] = w.wallTime + 7*24*hourMillis
+		}
+	case 7: // an entry names what was found here
+		if w.store.Has(h) {
+			w.logRefs[h] = true
+		}
+	case 8: // the power goes; what was in flight is gone
+		w.disk.Restart()
+		clear(w.uploadRefs)
+		w.openStore()
+	case 9: // the clock on the wall jumps
+		w.wallTime += (w.rng.Int64N(400) - 100) * 24 * hourMillis
+	default:
+		d := w.rng.Int64N(60) * hourMillis
+		w.runningTime, w.wallTime = w.runningTime+d, w.wallTime+d
+	}
+	// A lease that has ended does not begin again when the clock on the wall jumps back.
+	maps.DeleteFunc(w.leaseExpiry, func(_ chunk.Hash, end int64) bool { return end <= w.wallTime })
+}
+
+// moveRandomChunks moves a few.
+func moveRandomChunks(rng *rand.Rand, from, to map[chunk.Hash]bool) {
+	for _, h := range sortedHashes(from) {
+		if rng.IntN(2) == 0 {
+			delete(from, h)
+			to[h] = true
+		}
+	}
+}
+
+func sortedHashes(set map[chunk.Hash]bool) (hs []chunk.Hash) {
+	for h := range set {
+		hs = append(hs, h)
+	}
+	for i := range hs {
+		for j := i; j > 0 && hs[j].Compare(hs[j-1]) < 0; j-- {
+			hs[j], hs[j-1] = hs[j-1], hs[j]
+		}
+	}
+	return hs
+}
+
+// checkInvariants returns what is needed and not here, or was removed too early.
+func (w *testEnv) checkInvariants() error {
+	for h, body := range w.chunkData {
+		if w.isNeeded(h) {
+			w.lastNeededAt[h] = w.runningTime
+		}
+		_, err := w.store.Verify(h)
+		switch {
+		case err == nil:
+		case w.isNeeded(h):
+			return fmt.Errorf("seed %d: %s is needed: %w", w.seed, body, err)
+		case w.runningTime-w.lastNeededAt[h] < testGracePeriod.Milliseconds():
+			return fmt.Errorf("seed %d: %s was needed %v ago", w.seed, body, time.Duration(w.runningTime-w.lastNeededAt[h])*time.Millisecond)
+		default:
+			delete(w.chunkData, h)
+		}
+	}
+	return nil
+}
+
+// simulate lets things happen between, before and after sweeps, and returns the first lie.
+func (w *testEnv) simulate(steps int) error {
+	w.duringSweep = func() {
+		for range w.rng.IntN(3) {
+			w.applyRandomEvent()
+		}
+	}
+	for i := range steps {
+		w.applyRandomEvent()
+		if err := w.checkInvariants(); err != nil {
+			return err
+		}
+		w.blockedErr, w.listingFails = nil, w.rng.IntN(10) == 0
+		if w.rng.IntN(8) == 0 {
+			w.blockedErr = errors.New("apart")
+		}
+		before := maps.Clone(w.chunkData)
+		if err := w.collector.Sweep(context.Background()); err != nil && w.blockedErr == nil && !w.listingFails && !errors.Is(err, errPowerLoss) {
+			return fmt.Errorf("seed %d, step %d: %w", w.seed, i, err)
+		}
+		if err := w.checkInvariants(); err != nil {
+			return err
+		}
+		if w.blockedErr != nil && len(before) != len(w.chunkData) {
+			return fmt.Errorf("seed %d, step %d: removed while %w", w.seed, i, w.blockedErr)
+		}
+	}
+	return nil
+}
+
+// Whatever happens, nothing goes that anything needs, or needed within a week of
+// running time; and in the end all garbage goes.
+func TestSweep_RemovesOnlyGarbage(t *testing.T) {
+	removed, seeds := 0, uint64(120)
+	if !testtier.Long {
+		seeds = 12
+	}
+	for seed := range seeds {
+		w := newTestEnv(t, seed)
+		if err := w.simulate(150); err != nil {
+			t.Fatal(err)
+		}
+		w.duringSweep, w.blockedErr, w.listingFails = nil, nil, false
+		clear(w.uploadRefs)
+		for range 6 { // one in a thousand is taken for needed, another each time
+			w.runningTime += 8 * 24 * hourMillis
+			w.wallTime += 1000 * 24 * hourMillis
+			if err := w.collector.Sweep(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			removed += w.collector.Status().RemovedChunks
+		}
+		for h := range w.store.All() {
+			if !w.isNeeded(h) {
+				t.Errorf("seed %d: %v is still here", seed, h)
+			}
+		}
+		if err := w.checkInvariants(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if removed < 200 {
+		t.Errorf("only %d were removed: the test is too tame", removed)
+	}
+}
+
+// Each of these mistakes is caught by the test above.
+func TestSimulation_DetectsOmittedRoots(t *testing.T) {
+	for _, omitted := range []string{"upload", "journal", "log", "catalog"} {
+		caught := false
+		for seed := uint64(0); seed < 120 && !caught; seed++ {
+			w := newTestEnv(t, seed)
+			w.omittedRoot = omitted
+			caught = w.simulate(150) != nil
+			if caught {
+				t.Logf("GC ignores %s: caught by seed %d", omitted, seed)
+			}
+		}
+		if !caught {
+			t.Errorf("GC ignores %s: not caught", omitted)
+		}
+	}
+}
+
+// A clock that begins anew makes garbage wait, not go.
+func TestSweep_RestartsGracePeriodAfterClockReset(t *testing.T) {
+	w := newTestEnv(t, 1)
+	w.runningTime = 1000 * 24 * hourMillis
+	h, err := w.store.Put([]byte("eggs"))
+	if err == nil {
+		err = w.collector.Sweep(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.runningTime = 5
+	for range 8 {
+		if err := w.collector.Sweep(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.store.Verify(h); err != nil && w.runningTime < 7*24*hourMillis {
+			t.Fatalf("after %v: %v", time.Duration(w.runningTime)*time.Millisecond, err)
+		}
+		w.runningTime += 24 * hourMillis
+	}
+	if _, err := w.store.Verify(h); !errors.Is(err, chunk.ErrMissing) {
+		t.Errorf("still here: %v", err)
+	}
+}
+
+// Rule: on a full disk, what nobody needs makes room after a day, and on any other after a week.
+func TestSweep_ShortensGracePeriodOnFullDisk(t *testing.T) {
+	w := newTestEnv(t, 1)
+	full := false
+	w.collector.cfg.IsDiskFull = func() bool { return full }
+	if _, err := w.store.Put([]byte("half a film")); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		after int64
+		full  bool
+		stays bool
+	}{{0, true, true}, {23, true, true}, {48, false, true}, {1, true, false}} {
+		w.runningTime += step.after * hourMillis
+		full = step.full
+		if err := w.collector.Sweep(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if n, _ := w.store.Usage(); n > 0 != step.stays {
+			t.Fatalf("%+v: %d chunks are there", step, n)
+		}
+	}
+}

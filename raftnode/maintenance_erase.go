@@ -1,0 +1,79 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/entry"
+)
+
+// The bytes of a small file are in its raft entry, and in pages of the state file. When the file is
+// deleted permanently, both stay readable on the disk until something else takes their place.
+
+const (
+	// firstEraseDelay is the time from the start to the first round, and eraseInterval that between two.
+	firstEraseDelay = time.Hour
+	eraseInterval   = 8 * time.Hour
+	// maxLogEntryAge is how long an entry may stay in the log: deleted files and old versions expire after it.
+	maxLogEntryAge = 30 * 24 * time.Hour
+)
+
+// runEraser overwrites what was deleted permanently, within a day.
+func (u *maintenanceRunner) runEraser(ctx context.Context) {
+	due := true // a round may have been interrupted before the start
+	for wait := firstEraseDelay; sleepCtx(ctx, wait); wait = eraseInterval {
+		for shard, rep := range u.replicas.all() {
+			if shard != ident.CircleShard && rep.currentPhase() == phaseRunning && rep.discardPurgedData(ctx) {
+				due = true
+			}
+		}
+		if !due {
+			continue
+		}
+		err := u.cfg.RaftLog.Erase(ctx)
+		if due = err != nil; due && ctx.Err() == nil {
+			u.log.Warn("raft log not erased", "err", err)
+		}
+	}
+}
+
+// discardPurgedData cuts the log behind the last permanent deletion, and frees the unused pages of the
+// state. It reports whether there was such a deletion.
+func (r *replica) discardPurgedData(ctx context.Context) bool {
+	purged, last := r.hasPurged.Swap(false), r.lastErasableIndex()
+	if !purged && last == 0 {
+		return false
+	}
+	if err := r.State.Trim(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		r.log.Warn("state not trimmed", "shard", r.Shard, "err", err)
+	}
+	compacted := make(chan struct{})
+	r.applyQueue.put(func() {
+		defer close(compacted)
+		r.compactLogTo(min(last, r.State.DurableIndex()))
+	})
+	select {
+	case <-compacted:
+	case <-r.replicaCtx.Done():
+	}
+	return true
+}
+
+// lastErasableIndex returns the index of the last applied entry that deletes permanently or is older
+// than maxLogEntryAge, and zero if the log has none.
+func (r *replica) lastErasableIndex() uint64 {
+	first, err := r.Log.FirstIndex()
+	for i := r.AppliedIndex(); err == nil && i >= first && i > 0; i-- {
+		entries, err := r.Log.Entries(i, i+1, 0)
+		if err != nil || len(entries) == 0 {
+			return 0 // the log was cut meanwhile
+		}
+		if w, ok := entry.ExtractWrite(entries[0]); ok && (w.Op.Kind == catalog.Purge || r.now().Sub(time.UnixMilli(w.Time)) > maxLogEntryAge) {
+			return i
+		}
+	}
+	return 0
+}

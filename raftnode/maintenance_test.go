@@ -1,0 +1,144 @@
+package raftnode_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+)
+
+// randomBytes returns n bytes that repeat nothing, drawn from a seed.
+func randomBytes(seed byte, n int) []byte {
+	b := make([]byte, n)
+	rand.NewChaCha8([32]byte{seed}).Read(b) // never fails
+	return b
+}
+
+// A scrub finds what has rotted and what is missing, and both are fetched from
+// another house, although nobody has read them.
+func TestScrub_RepairsChunksFromPeers(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		mustPut(t, ctx, c.Box("a"), space, "photo", randomBytes(1, 5<<20))
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+		b := c.Box("b")
+		files := b.ChunkFiles()
+		if len(files) < 5 {
+			t.Fatalf("%d chunks", len(files))
+		}
+		if err := errors.Join(b.Disk.FlipBit(files[1], 7, 0), b.Disk.Remove(files[3])); err != nil {
+			t.Fatal(err)
+		}
+		round, err := b.Node.Scrub(ctx, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if round.CorruptChunks != 1 || round.UnrepairedChunks != 0 || round.StateFilesRead != 2 || round.CorruptStateFiles != 0 {
+			t.Errorf("got %+v", round)
+		}
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		mustGet(t, ctx, b, space, "photo", randomBytes(1, 5<<20))
+		st, err := b.Node.Status(ctx)
+		if err != nil || st.Maintenance.Scrub.LastPass != round {
+			t.Errorf("status: %+v, %v", st.Maintenance.Scrub, err)
+		}
+		if sh := shardStatusAt(t, ctx, b, space); sh.Repairs != 1 || sh.MissingChunks {
+			t.Errorf("mended %d, owes %v", sh.Repairs, sh.MissingChunks)
+		}
+	})
+}
+
+// What no other house has is told, and owed until one has it.
+func TestScrub_ReportsChunksItCannotRepair(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		mustPut(t, ctx, c.Box("a"), space, "photo", randomBytes(1, 3<<20))
+		waitUntilOK(t, ctx, "complete", func() (bool, error) { return c.AllReplicasComplete(ctx, space) })
+		b := c.Box("b")
+		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		corruptAllChunks(t, b)
+		round, err := b.Node.Scrub(ctx, nil)
+		if err != nil || round.CorruptChunks != 3 || round.UnrepairedChunks != 3 {
+			t.Fatalf("got %+v, %v", round, err)
+		}
+		if sh := shardStatusAt(t, ctx, b, space); !sh.MissingChunks {
+			t.Error("it counts as a copy")
+		}
+		c.Mesh.Heal()
+		waitUntil(t, ctx, "b owes nothing", func() bool { return !shardStatusAt(t, ctx, b, space).MissingChunks })
+		if round, err = b.Node.Scrub(ctx, nil); err != nil || round.CorruptChunks != 0 || round.UnrepairedChunks != 0 {
+			t.Errorf("again: %+v, %v", round, err)
+		}
+	})
+}
+
+// A scrub finds a state file that has rotted, and a second copy, and either is made good without another house.
+func TestScrub_RepairsStateAndBackupLocally(t *testing.T) {
+	withRepairScenario(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		b := c.Box("b")
+		time.Sleep(10 * time.Second) // it is flushed
+		c.Mesh.Partition([]ident.BoxID{b.Key.BoxID()})
+		for i, file := range []string{"-*.db.second", "-*.db"} {
+			time.Sleep(time.Minute)
+			corruptMatchingFiles(t, filepath.Join(b.Dir(), "shards", space.String()+file))
+			if round, err := b.Node.Scrub(ctx, nil); err != nil || round.CorruptStateFiles != 1 || round.StateFilesRead != 2 {
+				t.Fatalf("%s: %+v, %v", file, round, err)
+			}
+			waitUntil(t, ctx, "the list is made good", func() bool {
+				sh := shardStatusAt(t, ctx, b, space)
+				return sh.StateRepairs == i+1 && sh.FailureReason == ""
+			})
+		}
+		c.Mesh.Heal()
+	})
+}
+
+// hasChunkOnDisk reports whether a chunk lies on a box's disk.
+func hasChunkOnDisk(b *raftnodetest.Box, h chunk.Hash) bool {
+	f, err := b.Disk.OpenFile(filepath.Join(b.Dir(), "chunks", h.String()[:2], h.String()), os.O_RDONLY)
+	if err == nil {
+		f.Close()
+	}
+	return err == nil
+}
+
+// A disk confirms what it has not written, and loses it with the power. The box reads again what it wrote
+// last and fetches what is bad: when the only other house burns afterwards, nothing is lost.
+func TestRestart_RefetchesChunksLostByLyingDisk(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		a, b := c.Box("a"), c.Box("b")
+		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
+		space := createSpace(t, ctx, c, 2)
+		waitUntilAllVote(t, ctx, c.AllBoxes(), space)
+		mustPut(t, ctx, a, space, "old", patternBytes(100_000))
+		time.Sleep(3 * time.Minute)
+		if err := b.Disk.StartDroppingSyncs(); err != nil {
+			t.Fatal(err)
+		}
+		for i := range 10 {
+			if copies := mustPut(t, ctx, a, space, fmt.Sprint(i), patternBytes(100_000+i)); copies != 2 {
+				t.Errorf("kept in %d houses", copies)
+			}
+		}
+		b.CutPower()
+		if err := b.Start(); err != nil {
+			t.Fatal(err)
+		}
+		waitUntilAllVote(t, ctx, c.AllBoxes(), space)
+		time.Sleep(10 * time.Second)
+		waitUntil(t, ctx, "b is whole", func() bool { ok, err := c.AllReplicasComplete(ctx, space); return ok && err == nil })
+		if err := a.Destroy(); err != nil {
+			t.Fatal(err)
+		}
+		for i := range 10 {
+			mustGet(t, ctx, b, space, fmt.Sprint(i), patternBytes(100_000+i))
+		}
+	})
+}

@@ -1,0 +1,286 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
+)
+
+// missingChunks is the chunks that one replica should have and has not. It is computed,
+// not stored: at a start, after a snapshot, and from every entry applied. A
+// replica that misses any counts as no copy, and is promoted to nothing.
+type missingChunks struct {
+	rep    *replica
+	wake   chan struct{}
+	broken brokenFileCache
+
+	mu             sync.Mutex
+	scanned        bool   // every content of the state has been looked at
+	scanGeneration uint64 // grows when that must be done again
+	queue          []missingContent
+	fetching       []missingContent // those of the queue that are being looked at
+	lastPrune      time.Time        // when prune looked last
+}
+
+// missingContent is one content that may lack chunks, and who had them when it was proposed.
+type missingContent struct {
+	content      manifest.Content
+	holders      []ident.BoxID
+	index        uint64 // of its entry; zero when it was found in the state
+	failedBefore bool   // it could not be had at the first try
+}
+
+// missingPruneInterval is how often the whole state is read for what cannot be had.
+const missingPruneInterval = 5 * time.Minute
+
+func newMissingChunks(rep *replica) *missingChunks {
+	return &missingChunks{rep: rep, wake: make(chan struct{}, 1)}
+}
+
+// enqueue notes a content that the entry at index brings.
+func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ident.BoxID) {
+	if c == nil || len(c.Chunks) == 0 || m.rep.contents.hasAllChunks(c.Chunks) && c.Depth == 0 {
+		return
+	}
+	m.mu.Lock()
+	first := m.scanned && len(m.queue)+len(m.fetching) == 0
+	m.queue = append(m.queue, missingContent{content: *c, holders: holders, index: index})
+	m.mu.Unlock()
+	m.wakeFetcher()
+	if first {
+		m.rep.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })
+	}
+}
+
+// rescan has everything looked at again.
+func (m *missingChunks) rescan() {
+	m.mu.Lock()
+	m.scanned = false
+	m.scanGeneration++
+	m.lastPrune = time.Time{}
+	m.mu.Unlock()
+	m.wakeFetcher()
+}
+
+func (m *missingChunks) wakeFetcher() {
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+// mayHaveMissing reports whether chunks may be missing here.
+func (m *missingChunks) mayHaveMissing() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !m.scanned || len(m.queue)+len(m.fetching) > 0
+}
+
+// completeTo returns up to which entry every chunk is here, at most applied; zero while
+// something is missing of which no entry is known.
+func (m *missingChunks) completeTo(applied uint64) uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.scanned {
+		return 0
+	}
+	for _, list := range [][]missingContent{m.queue, m.fetching} {
+		for _, o := range list {
+			applied = min(applied, max(o.index, 1)-1)
+		}
+	}
+	return applied
+}
+
+// run fetches until ctx ends. What cannot be had now is tried again later.
+func (m *missingChunks) run(ctx context.Context) {
+	wait := time.Duration(0)
+	for {
+		var again <-chan time.Time
+		if wait > 0 {
+			again = time.After(wait)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.wake:
+		case <-again:
+		}
+		wait = 0
+		m.prune()
+		if !m.scanIfDue() || !m.fetchAll(ctx) {
+			wait = slowRetryDelay
+		}
+	}
+}
+
+// schedulePrune has prune look at its next chance.
+func (m *missingChunks) schedulePrune() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lastPrune = time.Time{}
+}
+
+// prune drops contents that were asked for in vain and have ended since: nobody may have them any more.
+func (m *missingChunks) prune() {
+	unreferenced := map[manifest.Fingerprint]bool{}
+	applied := m.rep.AppliedIndex()
+	due := func(o missingContent) bool { return o.failedBefore && o.index <= applied }
+	m.mu.Lock()
+	if time.Since(m.lastPrune) >= missingPruneInterval {
+		for _, o := range m.queue {
+			if due(o) {
+				unreferenced[o.content.Fingerprint()], m.lastPrune = true, time.Now()
+			}
+		}
+	}
+	m.mu.Unlock()
+	if len(unreferenced) == 0 {
+		return
+	}
+	err := m.rep.State.View(func(r kv.Reader) error {
+		v := catalog.View{Reader: r}
+		if v.HasPendingPurge() {
+			m.schedulePrune()
+		}
+		for c := range v.Contents() {
+			if len(c.Chunks) > 0 {
+				delete(unreferenced, c.Fingerprint())
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return // all is wanted still
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.queue = slices.DeleteFunc(m.queue, func(o missingContent) bool { return due(o) && unreferenced[o.content.Fingerprint()] })
+}
+
+// scanIfDue goes through the whole state once if that is due.
+func (m *missingChunks) scanIfDue() bool {
+	m.mu.Lock()
+	due, scan := !m.scanned, m.scanGeneration
+	m.mu.Unlock()
+	if !due {
+		return true
+	}
+	var found []missingContent
+	err := m.rep.State.View(func(r kv.Reader) error {
+		for c := range (catalog.View{Reader: r}).Contents() {
+			if len(c.Chunks) > 0 && (c.Depth > 0 || !m.rep.contents.hasAllChunks(c.Chunks)) {
+				found = append(found, missingContent{content: c})
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		m.rep.health.setError(m.rep.Shard, err)
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.queue = append(m.queue, found...)
+	m.scanned = m.scanGeneration == scan
+	return m.scanned
+}
+
+// fetchAll fetches what is missing; false when something is left.
+func (m *missingChunks) fetchAll(ctx context.Context) bool {
+	m.mu.Lock()
+	queue := m.queue
+	m.queue, m.fetching = nil, queue
+	m.mu.Unlock()
+	var left []missingContent
+	for i, together := 0, 0; i < len(queue); i++ {
+		if i == together {
+			together += m.prefetchGroup(ctx, queue[i:])
+		}
+		o := queue[i]
+		if err := m.fetchContent(ctx, o); err != nil {
+			if errors.Is(err, chunk.ErrDiskFull) && !o.failedBefore {
+				m.rep.hooks.requestReclaim()
+			}
+			o.failedBefore = true
+			left = append(left, o)
+			if ctx.Err() != nil {
+				left = append(left, queue[i+1:]...)
+				break
+			}
+			m.rep.log.Debug("chunks missing", "shard", m.rep.Shard, "err", err)
+		}
+	}
+	m.mu.Lock()
+	m.queue = append(left, m.queue...)
+	m.fetching = nil
+	done := len(m.queue) == 0
+	m.mu.Unlock()
+	if done && len(queue) > 0 {
+		m.rep.log.Info("chunks complete", "shard", m.rep.Shard, "contents", len(queue))
+	}
+	m.rep.notifyChanged()
+	m.rep.loopQueue.put(func() { m.rep.loop.reportProgressToLeader(m.rep) })
+	return len(left) == 0
+}
+
+// prefetchGroup brings the first few contents in one go, so that the lines of all holders stay
+// full between them, and returns how many it has dealt with: one at least. It is an attempt.
+func (m *missingChunks) prefetchGroup(ctx context.Context, queue []missingContent) (n int) {
+	var hs []chunk.Hash
+	var holders []ident.BoxID
+	for ; n < len(queue) && len(hs) < fetchBatchSize && !queue[n].failedBefore; n++ {
+		hs, holders = append(hs, queue[n].content.Chunks...), append(holders, queue[n].holders...)
+	}
+	if r := m.rep; n > 1 {
+		_ = r.contents.fetchMissing(ctx, r.Shard, r.circle.fetchSources(r.Shard, holders), hs) // fetch says what is wrong
+	}
+	return max(n, 1)
+}
+
+// fetchContent brings all chunks of a content here.
+func (m *missingChunks) fetchContent(ctx context.Context, o missingContent) error {
+	r := m.rep
+	if o.failedBefore && r.hooks.isFreeSpaceReserved() {
+		return chunk.ErrDiskFull
+	}
+	if o.failedBefore && r.contents.lacksFreeSpaceFor(r.Shard, o.content) { // else it would cross the line again and again
+		return chunk.ErrDiskFull
+	}
+	from := r.circle.fetchSources(m.rep.Shard, o.holders)
+	if o.content.Depth > 0 { // first those that list the others
+		if err := r.contents.fetchMissing(ctx, r.Shard, from, o.content.Chunks); err != nil {
+			return err
+		}
+	}
+	var batch []chunk.Hash
+	for h, err := range manifest.Walk(ctx, o.content, r.contents.getLocalChunk) {
+		if err != nil {
+			return err
+		}
+		if batch = append(batch, h); len(batch) == fetchBatchSize {
+			if err := r.contents.fetchMissing(ctx, r.Shard, from, batch); err != nil {
+				return err
+			}
+			batch = batch[:0]
+		}
+	}
+	return r.contents.fetchMissing(ctx, r.Shard, from, batch)
+}
+
+// onStateReplaced is told that a snapshot took the place of a replica's state.
+func (r *replica) onStateReplaced() {
+	if r.Shard == ident.CircleShard {
+		r.hooks.onCircleChanged()
+		return
+	}
+	r.missing.rescan()
+}

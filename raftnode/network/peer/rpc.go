@@ -1,0 +1,111 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/wire"
+	"redhen/raftnode/network/transport"
+)
+
+// CallTimeout is the time for one call from box to box.
+const CallTimeout = 30 * time.Second
+
+const (
+	maxRequestSize = 2 << 20 // bytes: twice the largest entry
+	listPageSize   = 1024    // rows
+	maxListPages   = 4096
+)
+
+// RPC is how boxes ask each other: one question on a stream, and one answer or a list.
+type RPC struct {
+	Net    transport.Network
+	Logger *slog.Logger
+	Ready  <-chan struct{} // questions to this box wait until it is closed
+}
+
+// Call asks another box one question and reads one answer.
+func (l RPC) Call(ctx context.Context, to ident.BoxID, service string, request, response any) error {
+	return l.roundTrip(ctx, to, service, request, func(s transport.Stream) error {
+		s.CloseWrite()
+		return wire.Read(s, 0, response)
+	})
+}
+
+// CallList asks a question whose answer is a list: in parts, the last one empty.
+func CallList[T any](ctx context.Context, l RPC, to ident.BoxID, service string, request any) (list []T, _ error) {
+	err := l.roundTrip(ctx, to, service, request, func(s transport.Stream) error {
+		for len(list) <= maxListPages*listPageSize {
+			var page []T
+			if err := wire.Read(s, 0, &page); err != nil || len(page) == 0 {
+				return err
+			}
+			list = append(list, page...)
+		}
+		return wire.ErrTooLarge
+	})
+	if err != nil {
+		return nil, err
+	}
+	return list, nil
+}
+
+func (l RPC) roundTrip(ctx context.Context, to ident.BoxID, service string, request any, read func(transport.Stream) error) error {
+	s, err := l.Net.Dial(ctx, to, service)
+	if err == nil {
+		defer s.Close()
+		defer context.AfterFunc(ctx, func() { s.Reset() })()
+		err = wire.Write(s, request)
+	}
+	if err == nil {
+		err = read(s)
+	}
+	if err != nil {
+		return fmt.Errorf("call %s at %s: %w", service, to.Short(), err)
+	}
+	return nil
+}
+
+// Serve answers Call. After an error the other box gets no answer.
+func Serve[Q, A any](l RPC, service string, handler func(context.Context, ident.BoxID, Q) (A, error)) {
+	registerHandler(l, service, handler, func(s transport.Stream, a A) error { return wire.Write(s, a) })
+}
+
+// ServeList answers CallList.
+func ServeList[Q, T any](l RPC, service string, handler func(context.Context, ident.BoxID, Q) ([]T, error)) {
+	registerHandler(l, service, handler, func(s transport.Stream, list []T) error {
+		for _, page := range append(slices.Collect(slices.Chunk(list, listPageSize)), []T{}) {
+			if err := errors.Join(s.SetDeadline(time.Now().Add(CallTimeout)), wire.Write(s, page)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func registerHandler[Q, A any](l RPC, service string, handler func(context.Context, ident.BoxID, Q) (A, error), write func(transport.Stream, A) error) {
+	l.Net.Handle(service, func(ctx context.Context, from ident.BoxID, s transport.Stream) {
+		select {
+		case <-l.Ready:
+		case <-ctx.Done():
+			return
+		}
+		var request Q
+		if err := errors.Join(s.SetDeadline(time.Now().Add(CallTimeout)), wire.Read(s, maxRequestSize, &request)); err != nil {
+			l.Logger.Warn("call refused", "service", service, "box", from.Short(), "err", err)
+			return
+		}
+		a, err := handler(ctx, from, request)
+		if err == nil {
+			err = write(s, a)
+		}
+		if err != nil {
+			l.Logger.Debug("no answer", "service", service, "err", err)
+		}
+	})
+}

@@ -1,0 +1,325 @@
+package transport
+
+import (
+	"io"
+	"os"
+	"slices"
+	"sync"
+	"time"
+)
+
+// memStreamWindow is how many bytes one direction of a stream holds unread; a Write waits for room.
+const memStreamWindow = 1 << 20
+
+// maxSegmentSize is how much is sent at once, so that streams and frames share an uplink.
+const maxSegmentSize = 16 << 10
+
+// memStream is one stream of a Mesh with its two ends.
+type memStream struct {
+	network               *MemNetwork
+	dialerEnd, handlerEnd *memStreamEnd // the dialler's, the handler's
+
+	mu         sync.Mutex // guards stalled
+	resetTimer *time.Timer
+}
+
+// memStreamEnd is one end of a stream.
+type memStreamEnd struct {
+	stream   *memStream
+	endpoint *memEndpoint
+	in, out  *memPipe
+}
+
+var _ Stream = (*memStreamEnd)(nil)
+
+func newMemStream(from, to *memEndpoint) *memStream {
+	out, in := newMemPipe(from, to), newMemPipe(to, from)
+	p := &memStream{network: from.network}
+	p.dialerEnd = &memStreamEnd{p, from, in, out}
+	p.handlerEnd = &memStreamEnd{p, to, out, in}
+	return p
+}
+
+// hasEndpoint reports whether box is at one end of the stream.
+func (p *memStream) hasEndpoint(box *memEndpoint) bool {
+	return p.dialerEnd.endpoint == box || p.handlerEnd.endpoint == box
+}
+
+// stall freezes the stream, and breaks it unless it is resumed in time.
+func (p *memStream) stall(detectionDelay time.Duration) {
+	if detectionDelay <= 0 {
+		p.reset()
+		return
+	}
+	p.dialerEnd.in.setFrozen(true)
+	p.dialerEnd.out.setFrozen(true)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.resetTimer == nil {
+		p.resetTimer = time.AfterFunc(detectionDelay, p.reset)
+	}
+}
+
+// resume undoes stall; too late, it changes nothing.
+func (p *memStream) resume() {
+	p.mu.Lock()
+	if p.resetTimer != nil {
+		p.resetTimer.Stop()
+		p.resetTimer = nil
+	}
+	p.mu.Unlock()
+	p.dialerEnd.in.setFrozen(false)
+	p.dialerEnd.out.setFrozen(false)
+}
+
+// crashEndpoint is the sudden end of one box: its own end breaks at once, the other after notice.
+func (p *memStream) crashEndpoint(box *memEndpoint, detectionDelay time.Duration) {
+	for _, end := range []*memStreamEnd{p.dialerEnd, p.handlerEnd} {
+		if end.endpoint == box {
+			end.in.fail(ErrStreamReset, nil)
+			end.out.fail(nil, ErrStreamReset)
+		}
+	}
+	p.stall(detectionDelay)
+}
+
+func (p *memStream) reset() {
+	p.dialerEnd.in.fail(ErrStreamReset, ErrStreamReset)
+	p.dialerEnd.out.fail(ErrStreamReset, ErrStreamReset)
+	p.unregister()
+}
+
+func (p *memStream) unregister() {
+	p.network.mu.Lock()
+	defer p.network.mu.Unlock()
+	p.network.streams = slices.DeleteFunc(p.network.streams, func(o *memStream) bool { return o == p })
+}
+
+// Read implements Stream.
+func (e *memStreamEnd) Read(b []byte) (int, error) { return e.in.read(b) }
+
+// Write implements Stream.
+func (e *memStreamEnd) Write(b []byte) (int, error) { return e.out.write(b) }
+
+// CloseWrite implements Stream.
+func (e *memStreamEnd) CloseWrite() error {
+	e.out.closeWrite()
+	return nil
+}
+
+// Close implements Stream.
+func (e *memStreamEnd) Close() error {
+	e.out.closeWrite()
+	e.in.closeRead()
+	if e.out.isReadClosed() {
+		e.stream.unregister() // both ends are closed
+	}
+	return nil
+}
+
+// Reset implements Stream.
+func (e *memStreamEnd) Reset() error {
+	e.stream.reset()
+	return nil
+}
+
+// SetDeadline implements Stream.
+func (e *memStreamEnd) SetDeadline(t time.Time) error {
+	e.SetReadDeadline(t)
+	return e.SetWriteDeadline(t)
+}
+
+// SetReadDeadline implements Stream.
+func (e *memStreamEnd) SetReadDeadline(t time.Time) error {
+	e.in.update(func(p *memPipe) { p.readDeadline = t })
+	return nil
+}
+
+// SetWriteDeadline implements Stream.
+func (e *memStreamEnd) SetWriteDeadline(t time.Time) error {
+	e.out.update(func(p *memPipe) { p.writeDeadline = t })
+	return nil
+}
+
+type streamSegment struct {
+	arrivesAt time.Time
+	data      []byte
+}
+
+// memPipe is one direction of a stream.
+type memPipe struct {
+	from, to *memEndpoint
+
+	mu                          sync.Mutex // guards all below; taken before mesh.mu, never after
+	changed                     chan struct{}
+	segments                    []streamSegment
+	unreadBytes                 int
+	lastArrival                 time.Time // when the last byte, and with it the end, arrives
+	writeClosed                 bool      // by the writer
+	readClosed                  bool      // the reader does not want more
+	frozen                      bool
+	readErr, writeErr           error
+	readDeadline, writeDeadline time.Time
+}
+
+func newMemPipe(from, to *memEndpoint) *memPipe {
+	return &memPipe{from: from, to: to, changed: make(chan struct{})}
+}
+
+// update changes the pipe under its lock and wakes who waits for it.
+func (p *memPipe) update(fn func(*memPipe)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	fn(p)
+	p.wakeWaiters()
+}
+
+func (p *memPipe) wakeWaiters() {
+	close(p.changed)
+	p.changed = make(chan struct{})
+}
+
+func (p *memPipe) setFrozen(on bool) { p.update(func(p *memPipe) { p.frozen = on }) }
+
+func (p *memPipe) closeWrite() {
+	p.update(func(p *memPipe) {
+		if !p.writeClosed {
+			p.writeClosed = true
+			p.scheduleBytes(0)
+		}
+	})
+}
+
+func (p *memPipe) closeRead() {
+	p.update(func(p *memPipe) {
+		p.readClosed = true
+		p.segments, p.unreadBytes = nil, 0
+	})
+}
+
+func (p *memPipe) isReadClosed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.readClosed
+}
+
+// fail makes reads and writes return errors from now on; nil leaves a side as it is.
+func (p *memPipe) fail(read, write error) {
+	p.update(func(p *memPipe) {
+		if p.readErr == nil {
+			p.readErr = read
+		}
+		if p.writeErr == nil {
+			p.writeErr = write
+		}
+	})
+}
+
+// scheduleBytes returns when n further bytes arrive. p.mu is held.
+func (p *memPipe) scheduleBytes(n int) time.Time {
+	m := p.from.network
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l := m.link(p.from.id, p.to.id)
+	l.traffic.StreamBytes += int64(n)
+	if due := m.scheduleArrival(p.from, l, n); due.After(p.lastArrival) {
+		p.lastArrival = due
+	}
+	return p.lastArrival
+}
+
+func (p *memPipe) read(b []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for {
+		switch {
+		case p.readErr != nil:
+			return 0, p.readErr
+		case p.readClosed:
+			return 0, io.ErrClosedPipe
+		case isDeadlineExceeded(p.readDeadline):
+			return 0, os.ErrDeadlineExceeded
+		case p.frozen:
+			p.waitForChange(p.readDeadline)
+		case len(p.segments) > 0 && !p.segments[0].arrivesAt.After(time.Now()):
+			return p.consumeSegment(b), nil
+		case len(p.segments) > 0:
+			p.waitForChange(earlierDeadline(p.readDeadline, p.segments[0].arrivesAt))
+		case p.writeClosed && !p.lastArrival.After(time.Now()):
+			return 0, io.EOF
+		case p.writeClosed:
+			p.waitForChange(earlierDeadline(p.readDeadline, p.lastArrival))
+		default:
+			p.waitForChange(p.readDeadline)
+		}
+	}
+}
+
+// consumeSegment moves bytes of the first segment to b. p.mu is held.
+func (p *memPipe) consumeSegment(b []byte) int {
+	n := copy(b, p.segments[0].data)
+	p.segments[0].data = p.segments[0].data[n:]
+	if len(p.segments[0].data) == 0 {
+		p.segments[0] = streamSegment{}
+		p.segments = p.segments[1:]
+	}
+	p.unreadBytes -= n
+	p.wakeWaiters()
+	return n
+}
+
+func (p *memPipe) write(b []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	written := 0
+	for {
+		size := min(memStreamWindow-p.unreadBytes, maxSegmentSize, len(b)-written)
+		switch {
+		case p.writeErr != nil:
+			return written, p.writeErr
+		case p.writeClosed:
+			return written, io.ErrClosedPipe
+		case p.readClosed:
+			return written, ErrStreamReset
+		case isDeadlineExceeded(p.writeDeadline):
+			return written, os.ErrDeadlineExceeded
+		case written == len(b):
+			return written, nil
+		case size == 0:
+			p.waitForChange(p.writeDeadline)
+		default:
+			data := append([]byte(nil), b[written:written+size]...)
+			p.segments = append(p.segments, streamSegment{p.scheduleBytes(size), data})
+			p.unreadBytes += size
+			written += size
+			p.wakeWaiters()
+		}
+	}
+}
+
+// waitForChange lets go of p.mu until the pipe changes or t has come; zero is no time.
+func (p *memPipe) waitForChange(t time.Time) {
+	changed := p.changed
+	p.mu.Unlock()
+	defer p.mu.Lock()
+	if t.IsZero() {
+		<-changed
+		return
+	}
+	timer := time.NewTimer(time.Until(t))
+	defer timer.Stop()
+	select {
+	case <-changed:
+	case <-timer.C:
+	}
+}
+
+func isDeadlineExceeded(t time.Time) bool { return !t.IsZero() && !t.After(time.Now()) }
+
+// earlierDeadline returns the earlier of two times, of which a may be none.
+func earlierDeadline(a, b time.Time) time.Time {
+	if a.IsZero() || b.Before(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,169 @@
+package transport
+
+import (
+	"errors"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"redhen/provision/p2p"
+)
+
+// Questions and small answers are never held back.
+const (
+	unpacedInitialBytes = 64 << 10 // at the start of each stream,
+	bulkWriteThreshold  = 32 << 10 // unless so many are written at once
+)
+
+// pacedStream is a Stream whose writes give way: to frames and the household (pacer), to
+// streams of a higher rank, and to the keeper's limit (share).
+type pacedStream struct {
+	p2p.Stream
+	pacer           *pacer
+	uplink          *sharedUplink
+	isKeeperTraffic bool // it carries what is the keeper's own
+
+	mu            sync.Mutex // guards all below
+	priority      Priority
+	bytesWritten  int64
+	writeDeadline time.Time
+	done          chan struct{} // closed by Close and Reset
+	closed        bool
+}
+
+var _ Stream = (*pacedStream)(nil)
+
+func newPacedStream(s p2p.Stream, p *pacer, u *sharedUplink, isKeeperTraffic bool) *pacedStream {
+	return &pacedStream{Stream: s, pacer: p, uplink: u, isKeeperTraffic: isKeeperTraffic, priority: PriorityNormal, done: make(chan struct{})}
+}
+
+// Read implements Stream.
+func (s *pacedStream) Read(b []byte) (int, error) {
+	n, err := s.Stream.Read(b)
+	return n, normalizeTimeout(err)
+}
+
+// Write implements Stream. A deadline set while it is held back counts from the next piece on.
+func (s *pacedStream) Write(b []byte) (written int, err error) {
+	s.mu.Lock()
+	s.bytesWritten += int64(len(b))
+	unpaced, priority := len(b) < bulkWriteThreshold && s.bytesWritten <= unpacedInitialBytes, s.priority
+	s.mu.Unlock()
+	if unpaced {
+		s.uplink.limiter.reserve(time.Now(), len(b), s.isKeeperTraffic) // the keeper's limit holds for these, too: those after them wait
+		written, err = s.Stream.Write(b)
+		return written, normalizeTimeout(err)
+	}
+	defer s.uplink.writers.beginWrite(priority)()
+	defer s.pacer.writers.beginWrite(priority)()
+	for written < len(b) && err == nil {
+		segment := b[written:min(len(b), written+s.uplink.limiter.capBurst(s.pacer.segmentSize()))]
+		if err = s.waitToSend(len(segment), priority); err == nil {
+			var n int
+			n, err = s.Stream.Write(segment)
+			written += n
+			s.pacer.recordSent(n)
+		}
+	}
+	return written, normalizeTimeout(err)
+}
+
+// waitToSend waits until n bytes may go.
+func (s *pacedStream) waitToSend(n int, priority Priority) error {
+	for began := time.Now(); time.Since(began) < s.yieldDuration(priority, began); {
+		if err := s.sleep(priorityHoldTime, nil); err != nil {
+			return err
+		}
+	}
+	now := time.Now()
+	if err := s.sleep(max(s.uplink.limiter.reserve(now, n, s.isKeeperTraffic), s.pacer.reserve(now, n)), nil); err != nil {
+		return err
+	}
+	for opens := s.pacer.windowWaitChan(); opens != nil; opens = s.pacer.windowWaitChan() {
+		if err := s.sleep(time.Hour, opens); err != nil {
+			return err
+		}
+	}
+	queueDelay, _ := s.pacer.queueDelay()
+	return s.sleep(s.uplink.recordSend(time.Now(), queueDelay), nil)
+}
+
+// yieldDuration returns for how long a piece that waits since began gives way to streams of a higher rank. Within a
+// limit, the keeper's own gives way to nobody. Bulk to another box may be held up elsewhere than on our uplink: so
+// a piece goes to find that out, ever more seldom while the line stays full.
+func (s *pacedStream) yieldDuration(priority Priority, began time.Time) time.Duration {
+	switch limited := s.uplink.limiter.isLimited(); {
+	case !s.uplink.writers.isHigherPriorityActive(priority), limited && s.isKeeperTraffic:
+		return 0
+	case limited, s.pacer.writers.isHigherPriorityActive(priority):
+		return priority.maxYieldTime()
+	}
+	_, saturatedFor := s.pacer.queueDelay()
+	return min(saturatedFor-time.Since(began), priority.maxYieldTime())
+}
+
+// sleep waits for a while, or until sooner is closed.
+func (s *pacedStream) sleep(d time.Duration, wake <-chan struct{}) (err error) {
+	if d <= 0 {
+		return nil
+	}
+	s.mu.Lock()
+	deadline := s.writeDeadline
+	s.mu.Unlock()
+	if left := time.Until(deadline); !deadline.IsZero() && left < d {
+		d, err = left, os.ErrDeadlineExceeded
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return err
+	case <-wake:
+		return nil
+	case <-s.done:
+		return ErrStreamReset
+	}
+}
+
+// SetDeadline implements Stream.
+func (s *pacedStream) SetDeadline(t time.Time) error {
+	return errors.Join(s.SetReadDeadline(t), s.SetWriteDeadline(t))
+}
+
+// SetWriteDeadline implements Stream.
+func (s *pacedStream) SetWriteDeadline(t time.Time) error {
+	s.mu.Lock()
+	s.writeDeadline = t
+	s.mu.Unlock()
+	return s.Stream.SetWriteDeadline(t)
+}
+
+// Close implements Stream.
+func (s *pacedStream) Close() error {
+	s.markClosed()
+	return s.Stream.Close()
+}
+
+// Reset implements Stream.
+func (s *pacedStream) Reset() error {
+	s.markClosed()
+	return s.Stream.Reset()
+}
+
+func (s *pacedStream) markClosed() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closed {
+		s.closed = true
+		close(s.done)
+	}
+}
+
+// normalizeTimeout makes the many kinds of timeouts one.
+func normalizeTimeout(err error) error {
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+		return os.ErrDeadlineExceeded
+	}
+	return err
+}

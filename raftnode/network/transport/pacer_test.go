@@ -1,0 +1,269 @@
+package transport
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+)
+
+const (
+	testRTT        = 100 * time.Millisecond
+	testUplinkRate = 256 << 10
+)
+
+// pacingTestEnv is three boxes, each with an uplink of testUplinkRate that queues without end.
+type pacingTestEnv struct {
+	*MemNetwork
+	t        *testing.T
+	networks map[ident.BoxID]*P2PNetwork
+	echoes   chan struct{} // of the frames that anna sends
+	streams  []Stream
+	writers  sync.WaitGroup
+}
+
+// hostWithoutProbes is that of a release without markers.
+type hostWithoutProbes struct{ *memHost }
+
+func (h hostWithoutProbes) Handle(protocol string, who p2p.Access, fn func(context.Context, ident.BoxID, p2p.Stream)) {
+	if protocol == protocolForService(probeService) {
+		protocol, fn = pingProtocol, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
+			s.SetDeadline(time.Now().Add(30 * time.Second))
+			io.Copy(s, s)
+		}
+	}
+	h.memHost.Handle(protocol, who, fn)
+}
+
+func withPacingTestEnv(t *testing.T, old bool, fn func(v *pacingTestEnv)) {
+	synctest.Test(t, func(t *testing.T) {
+		v := &pacingTestEnv{MemNetwork: NewMemNetwork(1), t: t, networks: map[ident.BoxID]*P2PNetwork{}, echoes: make(chan struct{}, 1)}
+		v.SetDefaultLink(LinkConfig{Latency: testRTT / 2})
+		for _, box := range []ident.BoxID{annaBox, bertBox, carlBox} {
+			h := newMemHost(v.MemNetwork, box)
+			p, stop := startP2PNetwork(t, map[bool]Host{false: h, true: hostWithoutProbes{h}}[old])
+			defer stop()
+			v.SetUploadRate(box, testUplinkRate)
+			v.networks[box] = p
+			p.Receive(func(from ident.BoxID, frame []byte) { p.Send(from, frame) })
+			p.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(io.Discard, s) })
+		}
+		v.networks[annaBox].Receive(func(ident.BoxID, []byte) { v.echoes <- struct{}{} })
+		synctest.Wait()
+		defer v.writers.Wait()
+		defer v.Close()
+		fn(v)
+		for _, s := range v.streams {
+			s.Reset()
+		}
+	})
+}
+
+// bulkSender counts what is sent without end.
+type bulkSender struct {
+	Stream
+	bytesSent atomic.Int64
+}
+
+func (v *pacingTestEnv) startBulkSender(from, to ident.BoxID, r Priority) *bulkSender {
+	f := &bulkSender{Stream: mustDial(v.t, v.networks[from], to, "drop")}
+	SetPriority(f.Stream, r)
+	v.streams = append(v.streams, f)
+	v.writers.Go(func() {
+		for b := make([]byte, bulkWriteThreshold); ; f.bytesSent.Add(bulkWriteThreshold) {
+			if _, err := f.Write(b); err != nil {
+				return
+			}
+		}
+	})
+	return f
+}
+
+// measure returns for some seconds the part of a line that each flood had, and the
+// round trip of a frame from anna to bert that nine of ten kept. Up to ten seconds, that is the longest.
+func (v *pacingTestEnv) measure(seconds int, senders ...*bulkSender) (shares []float64, rtt time.Duration) {
+	began := time.Now()
+	for _, f := range senders {
+		f.bytesSent.Store(0)
+	}
+	var rtts []time.Duration
+	for range seconds {
+		sent := time.Now()
+		v.networks[annaBox].Send(bertBox, []byte("beat"))
+		<-v.echoes
+		rtts = append(rtts, time.Since(sent))
+		time.Sleep(time.Second - time.Since(sent))
+	}
+	for _, f := range senders {
+		shares = append(shares, float64(f.bytesSent.Load())/time.Since(began).Seconds()/testUplinkRate)
+	}
+	slices.Sort(rtts)
+	rtt = rtts[len(rtts)*9/10]
+	v.t.Logf("parts of a line %.2f, frames after %v", shares, rtt)
+	return shares, rtt
+}
+
+// Also after minutes, in which a queue must not come to be taken for the way; and to a box of an older release.
+func TestPacer_FillsUplinkWithoutDelayingFrames(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		withPacingTestEnv(t, old, func(v *pacingTestEnv) {
+			f := v.startBulkSender(annaBox, bertBox, PriorityNormal)
+			for _, seconds := range map[bool][]int{false: {15, 120, 40}, true: {40}}[old] {
+				if shares, rtt := v.measure(seconds, f); shares[0] < 0.95 || rtt > testRTT+3*targetQueueDelay {
+					t.Errorf("old: %v; in %d s", old, seconds)
+				}
+			}
+		})
+	}
+}
+
+// The second house passes on what it gets, and its household uploads, too.
+func TestPacer_IgnoresReturnPathDelay(t *testing.T) {
+	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
+		f := v.startBulkSender(annaBox, bertBox, PriorityNormal)
+		v.measure(3)
+		v.SetLink(bertBox, annaBox, LinkConfig{Latency: testRTT/2 + 200*time.Millisecond})
+		v.measure(3)
+		if shares, _ := v.measure(30, f); shares[0] < 0.95 {
+			t.Error("the line is not full")
+		}
+	})
+}
+
+func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
+	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
+		f := v.startBulkSender(annaBox, bertBox, PriorityNormal)
+		v.measure(3)
+		call := mustDial(t, v.networks[annaBox].cfg.Host.(*memHost).net, carlBox, protocolForService("drop"))
+		v.streams = append(v.streams, call)
+		v.writers.Go(func() { // it takes half of the line, whatever happens
+			for b := make([]byte, testUplinkRate/2/50); ; time.Sleep(time.Second / 50) {
+				if _, err := call.Write(b); err != nil {
+					return
+				}
+			}
+		})
+		v.measure(2)
+		if shares, rtt := v.measure(10, f); shares[0] < 0.45 || rtt > testRTT+4*targetQueueDelay {
+			t.Error("beside a video call")
+		}
+		call.Reset()
+		v.measure(1)
+		if shares, _ := v.measure(10, f); shares[0] < 0.95 {
+			t.Error("after it")
+		}
+	})
+}
+
+func TestPacer_SharesUplinkBetweenPeers(t *testing.T) {
+	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
+		first := v.startBulkSender(annaBox, bertBox, PriorityNormal)
+		v.measure(3)
+		second := v.startBulkSender(annaBox, carlBox, PriorityNormal)
+		v.measure(5)
+		if shares, rtt := v.measure(30, first, second); min(shares[0], shares[1]) < 0.3 || shares[0]+shares[1] < 0.95 || rtt > testRTT+4*targetQueueDelay {
+			t.Error("not evenly, or with a long queue")
+		}
+	})
+}
+
+func TestPriority_HigherIsSentFirst(t *testing.T) {
+	for _, tt := range []struct {
+		low, high Priority
+		to        ident.BoxID
+		limit     int64
+		want      float64
+	}{
+		{PriorityBackground, PriorityNormal, bertBox, 0, 0.9}, {PriorityBackground, PriorityNormal, carlBox, 0, 0.9}, {PriorityBackground, PriorityInteractive, bertBox, 0, 0.9},
+		{PriorityNormal, PriorityInteractive, carlBox, 0, 0.75}, {PriorityBackground, PriorityNormal, carlBox, testUplinkRate / 2, 0.45},
+	} {
+		withPacingTestEnv(t, false, func(v *pacingTestEnv) {
+			v.networks[annaBox].SetUploadLimit(func(time.Time) int64 { return tt.limit })
+			low := v.startBulkSender(annaBox, bertBox, tt.low)
+			v.measure(2)
+			high := v.startBulkSender(annaBox, tt.to, tt.high)
+			v.measure(1)
+			if shares, _ := v.measure(10, low, high); shares[0] == 0 || shares[1] < tt.want {
+				t.Errorf("%+v", tt)
+			}
+			high.Reset()
+			v.measure(2)
+			if shares, _ := v.measure(5, low); shares[0] < tt.want {
+				t.Errorf("%+v: afterwards", tt)
+			}
+		})
+	}
+}
+
+// A stream that nobody reads has its turn for ever, and takes nothing of the line.
+func TestPriority_BlockedStreamDoesNotStarveOthers(t *testing.T) {
+	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
+		v.networks[carlBox].Handle("drop", func(ctx context.Context, _ ident.BoxID, _ Stream) { <-ctx.Done() })
+		v.startBulkSender(annaBox, carlBox, PriorityInteractive)
+		v.measure(6)
+		if shares, _ := v.measure(10, v.startBulkSender(annaBox, bertBox, PriorityBackground)); shares[0] < 0.5 {
+			t.Error("the line is idle")
+		}
+	})
+}
+
+func TestPacedStream_DoesNotPaceInitialBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := NewMemNetwork(1)
+		defer m.Close()
+		a, b := m.Join(annaBox), m.Join(bertBox)
+		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s Stream) { io.Copy(io.Discard, s) })
+		p := newPacer()
+		p.markProbingActive()
+		p.recordSent(1 << 20) // others are sending
+		s := newPacedStream(mustDial(t, a, bertBox, "drop"), p, &sharedUplink{}, false)
+		begin := time.Now()
+		for range 4 {
+			if _, err := s.Write(make([]byte, unpacedInitialBytes/4)); err != nil || time.Since(begin) != 0 {
+				t.Errorf("the first 64 KiB took %v, %v", time.Since(begin), err)
+			}
+		}
+		s.SetWriteDeadline(time.Now().Add(time.Second))
+		n, err := s.Write(make([]byte, 100))
+		if n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(begin) != time.Second {
+			t.Errorf("held back: %d, %v after %v", n, err, time.Since(begin))
+		}
+		s.SetDeadline(time.Time{})
+		time.AfterFunc(time.Second, func() { s.Reset() })
+		if _, err := s.Write(make([]byte, 100)); !errors.Is(err, ErrStreamReset) || time.Since(begin) != 2*time.Second {
+			t.Errorf("reset while held back: %v after %v", err, time.Since(begin))
+		}
+	})
+}
+
+// endlessReader is an endless source.
+type endlessReader struct{}
+
+func (endlessReader) Read(b []byte) (int, error) { return len(b), nil }
+
+// Whatever a box answers, the window stays within its bounds, and answers that nobody asked for end the stream.
+func FuzzAnswersToMarkers(f *testing.F) {
+	f.Add(make([]byte, 5*probeSize))
+	f.Add(slices.Concat(slices.Repeat([]byte{0x80}, probeSize), slices.Repeat([]byte{0x7f}, probeSize), slices.Repeat([]byte{0xff}, probeSize+3)))
+	f.Fuzz(func(t *testing.T, answers []byte) {
+		p := newPacer()
+		for range 4 {
+			p.recordSent(maxWindow)
+			p.recordProbeSent(time.Now())
+		}
+		readProbeReplies(bytes.NewReader(answers), p)
+		if !(p.window >= minWindow && p.window <= maxWindow) || p.bytesAcked > p.bytesSent {
+			t.Errorf("a window of %v, %d of %d bytes passed", p.window, p.bytesAcked, p.bytesSent)
+		}
+	})
+}

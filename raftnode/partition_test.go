@@ -1,0 +1,66 @@
+package raftnode_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/raftnodetest"
+)
+
+// A file is answered as kept in two houses, and the one that said so burns before the other has heard that it
+// was decided. It is to be read there all the same, before anybody gives the burnt house up and after.
+func TestPartition_DurableWriteIsReadableAtLastHouse(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+		space := createSpace(t, ctx, c, 2)
+		c.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 50 * time.Millisecond})
+		leader := waitForLeader(t, ctx, c, space)
+		for _, other := range c.AllBoxes() {
+			if other == leader {
+				continue
+			}
+			time.AfterFunc(75*time.Millisecond, func() { // its word is on the way back
+				c.Mesh.CutLink(leader.Key.BoxID(), other.Key.BoxID())
+			})
+			if copies := mustPut(t, ctx, leader, space, "last", []byte("kept in two houses")); copies != 2 {
+				t.Fatalf("kept in %d houses", copies)
+			}
+			if err := leader.Destroy(); err != nil {
+				t.Fatal(err)
+			}
+			waitUntil(t, ctx, "the other is apart", func() bool { return shardStatusAt(t, ctx, other, space).Partitioned })
+			mustGet(t, ctx, other, space, "last", []byte("kept in two houses"))
+			if err := other.TakeOver(ctx, leader.Key.BoxID()); err != nil {
+				t.Fatal(err)
+			}
+			waitUntil(t, ctx, "the other decides", func() bool { return shardStatusAt(t, ctx, other, space).IsLeader })
+			mustGet(t, ctx, other, space, "last", []byte("kept in two houses"))
+		}
+	})
+}
+
+// A file that a house has seen is there at once when its box starts again without any other in reach: of what it
+// applied last only its log knows.
+func TestPartition_VisibleFileSurvivesPowerCut(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+		space := createSpace(t, ctx, c, 2)
+		a, b := c.Box("a"), c.Box("b")
+		mustPut(t, ctx, a, space, "last", []byte("seen at b"))
+		waitUntil(t, ctx, "it is seen", func() bool { return listedNamesAt(t, ctx, b, space)["last"] })
+		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		b.CutPower()
+		if err := b.Start(); err != nil {
+			t.Fatal(err)
+		}
+		for range 100 {
+			if !listedNamesAt(t, ctx, b, space)["last"] {
+				t.Fatal("it is gone")
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+}

@@ -1,0 +1,46 @@
+package raftnode
+
+import (
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+)
+
+// addCapacities gives a plan the sizes of spaces and the room of boxes, as far as they were told. Below level 2 none is,
+// and nothing moves for room.
+func (pl *placementPlanner) addCapacities(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
+	capacities := pl.watermarks.BoxCapacities(pl.cfg.Box)
+	for i := range boxes {
+		b, set, reported := &boxes[i], v.BoxSettings(boxes[i].ID), capacities[boxes[i].ID]
+		b.DiskCapacity, b.KeeperReserve, b.AccountQuotas, b.AccountsAtQuota, b.OthersQuota = reported.DiskCapacity, reported.KeeperReserve, set.AccountQuotas, reported.AccountsAtQuota, 0
+		// mutant: the plan goes by a figure from before
+		if set.QuotaConfirmed || reported.EnforcedQuota == set.CircleQuota {
+			b.OthersQuota = set.CircleQuota
+		}
+		if b.OthersQuota > 0 && reported.EnforcedQuota == b.OthersQuota {
+			b.OthersQuota = max(1, b.OthersQuota-reported.PendingBytes)
+		}
+	}
+	// mutant: the plan hears no sizes
+	pl.addSpaceSizes(spaces)
+}
+
+func (pl *placementPlanner) addSpaceSizes(spaces []placement.Space) {
+	sizes := pl.watermarks.SpaceSizes(pl.peers.OtherMembers())
+	for i, s := range spaces {
+		spaces[i].Bytes, spaces[i].SharedBytes = sizes[s.ID].Bytes, sizes[s.ID].SharedBytes
+	}
+}
+
+// CapacityShortfalls is Node.CapacityShortfalls.
+func (pl *placementPlanner) CapacityShortfalls() (list []placement.CapacityShortage) {
+	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // without a circle nothing lacks
+		if v.Roster() != nil && v.StoredLevel() >= 2 {
+			boxes, spaces := planInput(v, map[ident.ShardID]uint64{})
+			pl.addCapacities(v, boxes, spaces)
+			list = placement.FindCapacityShortages(boxes, spaces)
+		}
+		return nil
+	})
+	return list
+}

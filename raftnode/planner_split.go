@@ -1,0 +1,63 @@
+package raftnode
+
+import (
+	"context"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+)
+
+// Boxes that part are shut out at once, so those that stay must be able to decide without them before. A parting that
+// has its signatures waits for that: the plan takes their votes in the circle's shard, and the leader makes the change
+// when the membership has followed. They keep their copies of spaces, which go on at both sides.
+
+// demoteSplittingBoxes returns a plan in which boxes that are about to part have no vote in the circle's shard.
+func demoteSplittingBoxes(v circlestate.View, boxes []placement.Box, spaces []placement.Space, plan []placement.Change) []placement.Change {
+	splits := v.PendingDepartures()
+	if len(splits) == 0 {
+		return plan
+	}
+	boxes = slices.Clone(boxes)
+	for i, b := range boxes {
+		boxes[i].Leaving = b.Leaving || isShutOutBy(splits[0], b.ID)
+	}
+	circle := slices.DeleteFunc(slices.Clone(spaces), func(s placement.Space) bool { return s.ID != ident.CircleShard })
+	rest := slices.DeleteFunc(plan, func(c placement.Change) bool { return c.Shard == ident.CircleShard })
+	return append(placement.Plan(boxes, circle), rest...)
+}
+
+func isShutOutBy(change roster.Change, box ident.BoxID) bool {
+	if theft, err := change.RemoveBody(); err == nil {
+		return theft.Box == box
+	}
+	body, _ := change.SplitBody() // the directory has gathered it
+	return slices.ContainsFunc(body.Boxes, func(l roster.BoxRevision) bool { return l.Box == box })
+}
+
+// commitPendingSplit makes the first parting that waits, if the boxes that stay, and are heard, decide without those that go.
+func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending bool, _ error) {
+	var splits []roster.Change
+	err := pl.circle.ViewCircleState(func(v circlestate.View) error {
+		splits = v.PendingDepartures()
+		return nil
+	})
+	rep := pl.replicas.get(ident.CircleShard)
+	if err != nil || len(splits) == 0 || rep == nil {
+		return false, err
+	}
+	stays := func(b ident.BoxID) bool {
+		return !isShutOutBy(splits[0], b) && pl.peers.IsMember(b) && pl.peers.IsOnline(b)
+	}
+	// mutant: part before the votes have moved
+	if m := rep.Members(); !m.IsMajority(m.FilterReplicasByBox(stays)) {
+		return true, nil
+	}
+	out, err := pl.proposer.ProposeCommand(ctx, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: splits[0]}})
+	if err == nil {
+		pl.log.Info("boxes part", "outcome", string(out.Code))
+	}
+	return true, err
+}

@@ -1,0 +1,64 @@
+package raftnode
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/entry"
+)
+
+// ProposeCommand is Node.ProposeCommand.
+func (s *entryProposer) ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, proposeTimeout)
+		defer cancel()
+	}
+	if c.ID == ([16]byte{}) {
+		rand.Read(c.ID[:])
+	}
+	if c.Proposer == "" {
+		c.Proposer = s.cfg.Box
+	}
+	if c.Time == 0 {
+		c.Time = s.now().UnixMilli()
+	}
+	if c.AdmitBox != nil {
+		return s.admitBox(ctx, c)
+	}
+	return s.commitCommand(ctx, c)
+}
+
+func (s *entryProposer) commitCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	b, err := circlestate.EncodeCommand(c)
+	if err != nil {
+		return circlestate.Outcome{}, err
+	}
+	if c.RequiredLevel() > s.circle.Level() {
+		return circlestate.Outcome{}, ErrOutdatedBox
+	}
+	res, err := s.proposeAndWait(ctx, ident.CircleShard, entry.CommandKey(c.ID), entry.Entry{Kind: entry.KindCommand, Body: b})
+	if err != nil {
+		return circlestate.Outcome{}, err
+	}
+	return res.Command, nil
+}
+
+// admitBox leaves out what the joiner reads while the circle cannot read that, and asks
+// once more where the level rose in between.
+func (s *entryProposer) admitBox(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	first, admit := c, *c.AdmitBox
+	if s.circle.Level() < 2 {
+		admit.SupportedLevel, first.AdmitBox = 0, &admit
+	}
+	out, err := s.commitCommand(ctx, first)
+	if err != nil || out.Code != circlestate.BoxTooOld || c.AdmitBox.SupportedLevel < s.circle.Level() {
+		return out, err
+	}
+	next := sha256.Sum256(c.ID[:]) // the refusal used the ID up; who asks again comes to the same next one
+	c.ID = [16]byte(next[:])
+	return s.commitCommand(ctx, c)
+}

@@ -1,0 +1,65 @@
+package raftnode_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/raftnodetest"
+)
+
+// A box numbers the writes of each space for themselves: the first of one space is not
+// settled because the first of another is.
+func TestWrite_SequenceNumbersArePerSpace(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		files := createSpace(t, ctx, c, 3)
+		a, b := c.Box("a"), c.Box("b")
+		solo, err := a.CreateSpaceWithCopies(ctx, "solo", 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		waitForVoterCount(t, ctx, c, solo, 1)
+		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		time.Sleep(10 * time.Second) // it knows
+		for i := range 5 {
+			if copies := mustPut(t, ctx, a, files, fmt.Sprint("f", i), []byte("files")); copies != 1 {
+				t.Fatalf("kept in %d houses", copies)
+			}
+		}
+		for i := range 5 {
+			time.Sleep(time.Second)
+			mustPut(t, ctx, a, solo, fmt.Sprint("s", i), []byte("solo"))
+		}
+		c.Mesh.Heal()
+		for i := range 5 {
+			mustGet(t, ctx, b, files, fmt.Sprint("f", i), []byte("files"))
+			mustGet(t, ctx, b, solo, fmt.Sprint("s", i), []byte("solo"))
+		}
+	})
+}
+
+// A box that needs no other house to decide never says that houses are missing, however
+// slow it is; one of two that hears nobody does.
+func TestCommand_ReportsPartitionOnlyIfPeersAreNeeded(t *testing.T) {
+	for _, names := range [][]string{{"a"}, {"a", "b"}} {
+		withCircle(t, names, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+			waitForVoterCount(t, ctx, c, ident.CircleShard, len(names))
+			a := c.Box("a")
+			resume := a.Node.StallApply(ident.CircleShard)
+			defer resume()
+			c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+			soon, end := context.WithTimeout(ctx, 10*time.Second)
+			defer end()
+			_, err := a.CreateSpaceWithCopies(soon, "solo", 1)
+			alone := len(names) == 1
+			if errors.Is(err, raftnode.ErrCommitTimeout) != alone || errors.Is(err, raftnode.ErrPartitioned) == alone {
+				t.Errorf("circle of %v: %v", names, err)
+			}
+		})
+	}
+}

@@ -1,0 +1,238 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/maintenance/quota"
+	"redhen/raftnode/network/watermark"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
+)
+
+// usageCountPauseFactor: counting rests so many times as long as it took.
+const usageCountPauseFactor = 20
+
+// ownerReplicas is the replicas here of one person's spaces, their own one first.
+type ownerReplicas []*replica
+
+// version is the same for as long as none of them changes.
+func (h ownerReplicas) version() (text string) {
+	for _, rep := range h {
+		text += fmt.Sprint(rep.Shard, rep.AppliedIndex(), ";")
+	}
+	return text
+}
+
+// usageCache is what was counted last, so that only what has changed is counted again.
+type usageCache struct {
+	chunkVersions  map[ident.AccountID]string // marks
+	sharedVersions map[ident.AccountID]string
+	removedChunks  int // chunks, as the collector counts
+}
+
+// replicasByOwner returns what each person has here.
+func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
+	all, reps := map[ident.AccountID]ownerReplicas{}, rs.replicas.all()
+	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle nobody has anything
+		for _, shard := range slices.Sorted(maps.Keys(reps)) {
+			s, ok := v.Space(shard)
+			if !ok {
+				continue
+			}
+			at := len(all[s.Owner])
+			if owner, _ := v.Account(s.Owner); owner.Space == shard {
+				at = 0
+			}
+			all[s.Owner] = slices.Insert(all[s.Owner], at, reps[shard])
+		}
+		return nil
+	})
+	return all
+}
+
+// estimateUsage has the ledger go by the sizes of spaces until it has counted: of a large disk that takes minutes.
+func (rs *quotaEnforcer) estimateUsage() {
+	sizes := map[ident.AccountID]int64{}
+	for who, h := range rs.replicasByOwner() {
+		for _, rep := range h {
+			size, _ := rep.usedBytes() // one that is being mended has none
+			sizes[who] += size
+		}
+	}
+	rs.ledger.SetEstimates(sizes)
+}
+
+// runUsageCounter keeps the ledger up to date, and what the plan hears of this box. Where room lacks
+// after a keeper's word or a copy's leaving, it has garbage go.
+func (rm *diskReclaimer) runUsageCounter(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-rm.maintenance.chunksCounted:
+	}
+	var before string
+	for ctx.Err() == nil {
+		began, activity := time.Now(), rm.activity.next()
+		t, _ := rm.quotas.termsFor(0)
+		rm.updateLedger(ctx, t)
+		rm.countSharedBytes(ctx)
+		rest := usageCountPauseFactor * time.Since(began)
+		rm.watermarks.SetLocalCapacity(rm.capacityReport(t))
+		now := fmt.Sprint(t, slices.Sorted(maps.Keys(rm.replicas.all())))
+		if now != before && rm.quotas.isTight(chunk.MaxSize) {
+			rm.requestReclaim()
+		}
+		before = now
+		sleepCtx(ctx, rest)
+		rm.activity.wait(ctx, heartbeatInterval, activity, nil)
+	}
+}
+
+// updateLedger brings the ledger up to date, if the keeper's word needs one.
+func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
+	if rm.ledgerLock.Acquire(ctx, 1) != nil {
+		return
+	}
+	defer rm.ledgerLock.Release(1)
+	ledger := rm.quotas.ledger
+	if !t.NeedsAccounting() {
+		ledger.Reset()
+		clear(rm.usage.chunkVersions)
+		return
+	}
+	if _, counted := ledger.UsageByOthers(t); !counted {
+		rm.quotas.estimateUsage()
+		clear(rm.usage.chunkVersions)
+		rm.cfg.Chunks.ScanUsage(ctx)
+	}
+	if removed := rm.maintenance.collector.Status().RemovedChunks; removed != rm.usage.removedChunks {
+		rm.usage.removedChunks = removed
+		ledger.PrunePending()
+	}
+	all := rm.quotas.replicasByOwner()
+	for who, h := range all {
+		rm.countUserUsage(ctx, who, h)
+	}
+	if ctx.Err() == nil {
+		maps.DeleteFunc(rm.usage.chunkVersions, func(who ident.AccountID, _ string) bool { return all[who] == nil })
+		ledger.FinishCount(t, slices.Collect(maps.Keys(all)))
+	}
+}
+
+// countUserUsage leaves the last figure where a state cannot be read.
+func (rm *diskReclaimer) countUserUsage(ctx context.Context, who ident.AccountID, h ownerReplicas) {
+	version := h.version()
+	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missing.mayHaveMissing() }) { // chunks come while no state changes
+		_, bytes := rm.cfg.Chunks.CachedUsage()
+		version += fmt.Sprint(bytes)
+	}
+	if version == rm.usage.chunkVersions[who] {
+		return
+	}
+	err := rm.quotas.ledger.CountAccount(who, func(visit func(chunk.Hash)) (inline int64, err error) {
+		for _, rep := range h {
+			size, err := rep.visitLocalChunks(ctx, visit)
+			if err != nil {
+				return 0, err
+			}
+			inline += size
+		}
+		return inline, nil
+	})
+	if err == nil {
+		rm.usage.chunkVersions[who] = version
+	}
+}
+
+// visitLocalChunks tells the chunks of the state as far as listings here name them, and returns the bytes of its small files.
+func (r *replica) visitLocalChunks(ctx context.Context, visit func(chunk.Hash)) (inline int64, err error) {
+	var chunked []manifest.Content // walked later: a look at the state should be short
+	err = r.forEachContent(ctx, func(c manifest.Content) {
+		if inline += int64(len(c.Inline)); len(c.Chunks) > 0 {
+			chunked = append(chunked, c)
+		}
+	})
+	for _, c := range chunked {
+		for h, err := range manifest.Walk(ctx, c, r.contents.getLocalChunk) {
+			if err == nil {
+				visit(h)
+			}
+		}
+	}
+	return inline, cmp.Or(err, ctx.Err())
+}
+
+func (r *replica) forEachContent(ctx context.Context, visit func(manifest.Content)) error {
+	return r.State.View(func(rd kv.Reader) error {
+		for c := range (catalog.View{Reader: rd}).Contents() {
+			if visit(c); ctx.Err() != nil {
+				break
+			}
+		}
+		return ctx.Err()
+	})
+}
+
+// countSharedBytes notes of each space how many of its bytes are files that an earlier space of its owner has, too.
+func (rm *diskReclaimer) countSharedBytes(ctx context.Context) {
+	if !rm.watermarks.IsEnabled() {
+		return
+	}
+	for who, h := range rm.quotas.replicasByOwner() {
+		if version := h.version(); version != rm.usage.sharedVersions[who] && rm.recordSharedBytes(ctx, h) == nil {
+			rm.usage.sharedVersions[who] = version
+		}
+	}
+}
+
+func (rm *diskReclaimer) recordSharedBytes(ctx context.Context, h ownerReplicas) error {
+	if len(h) == 1 {
+		rm.watermarks.SetSharedBytes(h[0].Shard, 0)
+		return nil
+	}
+	first := map[manifest.Fingerprint]*replica{}
+	for _, rep := range h {
+		var shared int64
+		err := rep.forEachContent(ctx, func(c manifest.Content) {
+			if fingerprint := c.Fingerprint(); first[fingerprint] == nil {
+				first[fingerprint] = rep
+			} else if first[fingerprint] != rep {
+				shared += c.Size
+			}
+		})
+		if err != nil {
+			return err
+		}
+		rm.watermarks.SetSharedBytes(rep.Shard, shared)
+	}
+	return nil
+}
+
+func (rm *diskReclaimer) capacityReport(t quota.Policy) (r watermark.BoxCapacity) {
+	ledger := rm.quotas.ledger
+	r.DiskCapacity, r.KeeperReserve = ledger.DiskCapacity(t)
+	use, counted := ledger.UsageByOthers(t)
+	if !counted {
+		return r
+	}
+	if !use.QuotaUnconfirmed {
+		r.EnforcedQuota = t.OthersQuota
+	}
+	if r.EnforcedQuota > 0 && use.UsedBytes+chunk.MaxSize > r.EnforcedQuota {
+		r.PendingBytes = use.PendingBytes
+	}
+	for _, who := range slices.Sorted(maps.Keys(t.AccountQuotas)) {
+		if remaining := ledger.RemainingFor(t, who); remaining.LimitedBy == quota.LimitAccountQuota && remaining.Shortfall(min(chunk.MaxSize, t.AccountQuotas[who]/16)) > 0 {
+			r.AccountsAtQuota = append(r.AccountsAtQuota, who)
+		}
+	}
+	return r
+}

@@ -1,0 +1,234 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
+)
+
+// UserQuota is the room of a person in the circle, in bytes, for all spaces that they own.
+type UserQuota struct {
+	// UsedBytes is files, older versions and what was removed. A file that is in several of their spaces counts once.
+	UsedBytes int64
+	// LimitBytes is as much as two houses give them, or the only one that is asked to. It counts where Bounded.
+	LimitBytes int64
+	HasLimit   bool
+	// LimitingKeepers are those who could give more.
+	LimitingKeepers []ident.AccountID
+}
+
+// quotaLimitOf returns an Allowance without what is taken.
+func quotaLimitOf(v circlestate.View, who ident.AccountID) (a UserQuota) {
+	maxByHouse := map[ident.HouseID]int64{}
+	for _, b := range v.Roster().Members() {
+		set := v.BoxSettings(b.ID)
+		if set.Retiring || slices.Contains(set.RefusedAccounts, who) {
+			continue
+		}
+		limit, bounded := set.AccountQuotas[who]
+		if !bounded || b.Keeper == who {
+			limit = math.MaxInt64
+		} else if !slices.Contains(a.LimitingKeepers, b.Keeper) {
+			a.LimitingKeepers = append(a.LimitingKeepers, b.Keeper)
+		}
+		maxByHouse[b.House] = max(maxByHouse[b.House], limit)
+	}
+	if len(a.LimitingKeepers) == 0 {
+		return UserQuota{}
+	}
+	account, _ := v.Account(who)
+	authorIsOwner, _ := v.Space(account.Space)
+	limits := slices.Sorted(maps.Values(maxByHouse))
+	if a.LimitBytes = limits[len(limits)-min(2, len(limits), authorIsOwner.WantedCopies())]; a.LimitBytes == math.MaxInt64 {
+		return UserQuota{}
+	}
+	a.HasLimit = true
+	return a
+}
+
+// usageByOwner returns what each of some spaces' owners takes. A replica here knows sooner than its row.
+func (rs *quotaEnforcer) usageByOwner(spaces []circlestate.Space) map[ident.AccountID]int64 {
+	used, sizes := map[ident.AccountID]int64{}, rs.watermarks.SpaceSizes(rs.peers.OtherMembers())
+	for _, s := range spaces {
+		size := sizes[s.ID]
+		if rep := rs.replicas.get(s.ID); rep != nil && rep.AppliedIndex() > 0 {
+			if bytes, err := rep.usedBytes(); err == nil {
+				size.Bytes = bytes
+			}
+		}
+		used[s.Owner] += max(0, size.Bytes-size.SharedBytes)
+	}
+	return used
+}
+
+// UserQuotas is Node.UserQuotas.
+func (rs *quotaEnforcer) UserQuotas() map[ident.AccountID]UserQuota {
+	all := map[ident.AccountID]UserQuota{}
+	var spaces []circlestate.Space
+	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle there is nobody
+		if v.Roster() != nil && v.StoredLevel() >= 2 {
+			spaces = v.Spaces()
+			limited := usersWithQuota(v)
+			for _, a := range v.Accounts() {
+				if all[a.ID] = (UserQuota{}); limited[a.ID] {
+					all[a.ID] = quotaLimitOf(v, a.ID)
+				}
+			}
+		}
+		return nil
+	})
+	used := rs.usageByOwner(spaces)
+	for who, a := range all {
+		a.UsedBytes = used[who]
+		all[who] = a
+	}
+	return all
+}
+
+// usersWithQuota returns those to whom any box gives a room of their own: nobody else has a bound.
+func usersWithQuota(v circlestate.View) map[ident.AccountID]bool {
+	limited := map[ident.AccountID]bool{}
+	for _, b := range v.Roster().Members() {
+		for who := range v.BoxSettings(b.ID).AccountQuotas {
+			limited[who] = true
+		}
+	}
+	return limited
+}
+
+// QuotaExceededError says that bytes would take the owner of a space past their Allowance. It is a chunk.ErrDiskFull.
+type QuotaExceededError struct {
+	UsedBytes, LimitBytes int64
+	AuthorIsOwner         bool     // the author is the owner
+	LimitingKeepers       []string // who could give more, by their names
+}
+
+// Error tells the figures.
+func (e *QuotaExceededError) Error() string {
+	return fmt.Sprintf("past the owner's room: %d of %d bytes are taken", e.UsedBytes, e.LimitBytes)
+}
+
+// Unwrap returns chunk.ErrDiskFull.
+func (e *QuotaExceededError) Unwrap() error { return chunk.ErrDiskFull }
+
+// ownerQuota returns that of the space's owner. Nobody's word bounds a keeper at their own box.
+func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
+	var spaces []circlestate.Space
+	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // without a circle there is no bound
+		space, ok := v.Space(s.id)
+		if !ok || v.StoredLevel() < 2 {
+			return nil
+		}
+		if box, _ := v.Roster().Box(s.cfg.Box); box.Keeper != space.Owner {
+			owner, a = space.Owner, quotaLimitOf(v, space.Owner)
+		}
+		if a.HasLimit {
+			spaces = slices.DeleteFunc(v.Spaces(), func(o circlestate.Space) bool { return o.Owner != owner })
+		}
+		return nil
+	})
+	if a.HasLimit {
+		a.UsedBytes = s.quotas.usageByOwner(spaces)[owner]
+		a.UsedBytes += s.uncommittedBytes()
+	}
+	return owner, a
+}
+
+func (s *Space) quotaError(a UserQuota, authorIsOwner bool) error {
+	e := &QuotaExceededError{UsedBytes: a.UsedBytes, LimitBytes: a.LimitBytes, AuthorIsOwner: authorIsOwner}
+	_ = s.circle.ViewCircleState(func(v circlestate.View) error { // the figures are enough
+		for _, id := range a.LimitingKeepers {
+			if keeper, ok := v.Account(id); ok {
+				e.LimitingKeepers = append(e.LimitingKeepers, cmp.Or(keeper.FullName, keeper.Name))
+			}
+		}
+		return nil
+	})
+	return e
+}
+
+// checkQuota returns a QuotaExceededError when size more bytes are too many for the owner.
+func (s *Space) checkQuota(author ident.AccountID, size int64) error {
+	if owner, a := s.ownerQuota(); a.HasLimit && size > a.LimitBytes-a.UsedBytes {
+		return s.quotaError(a, author == owner)
+	}
+	return nil
+}
+
+// checkQuotaForCopy is allows for a content that somebody else than the owner brings by its name alone, from another space.
+// What the owner brings so, they have already.
+func (s *Space) checkQuotaForCopy(author ident.AccountID, c *manifest.Content) error {
+	if c == nil || len(c.Chunks) == 0 || s.uploads.isAwaitingWrite(*c) {
+		return nil
+	}
+	if owner, a := s.ownerQuota(); a.HasLimit && author != owner && c.Size > a.LimitBytes-a.UsedBytes {
+		return s.quotaError(a, false)
+	}
+	return nil
+}
+
+// isAwaitingWrite reports whether a content was uploaded, and waits for its name.
+func (u *uploadRegistry) isAwaitingWrite(c manifest.Content) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for up := range u.active {
+		if up.content != nil && up.content.Equal(c) {
+			return true
+		}
+	}
+	return false
+}
+
+// reserveQuota has size bytes of the owner's allowance be the upload's, beside those of their other uploads here.
+func (u *upload) reserveQuota(size int64) error {
+	if size <= u.reservedBytes.Load() {
+		return nil
+	}
+	owner, a := u.space.ownerQuota()
+	// mutant: a person's room bounds no upload
+	if !a.HasLimit {
+		u.reservedBytes.Store(math.MaxInt64)
+		return nil
+	}
+	all := u.space.uploads
+	all.mu.Lock()
+	for other := range all.active {
+		if other != u && other.owner == owner {
+			a.UsedBytes += min(other.reservedBytes.Load(), a.LimitBytes)
+		}
+	}
+	fits := size <= a.LimitBytes-a.UsedBytes
+	if fits {
+		u.owner = owner
+		u.reservedBytes.Store(max(size, u.reservedBytes.Load()))
+	}
+	all.mu.Unlock()
+	if !fits {
+		return u.space.quotaError(a, u.author == owner)
+	}
+	return nil
+}
+
+// askPeersBelowFreeBytes: with less room here, other houses are asked for theirs. Some programs do not try what seems not to fit.
+const askPeersBelowFreeBytes = 16 << 20
+
+// FreeBytes returns for how many more bytes of the space there is room, here or else in other houses.
+func (s *Space) FreeBytes(ctx context.Context) int64 {
+	remaining := s.quotas.remaining(s.id)
+	free := max(0, remaining.Bytes)
+	if free < askPeersBelowFreeBytes || remaining.LimitedBy.IsQuota() {
+		free = max(free, s.RemoteFreeBytes(ctx))
+	}
+	if _, a := s.ownerQuota(); a.HasLimit {
+		free = min(free, max(0, a.LimitBytes-a.UsedBytes))
+	}
+	return free
+}

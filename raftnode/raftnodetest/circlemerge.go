@@ -1,0 +1,92 @@
+package raftnodetest
+
+import (
+	"context"
+	"fmt"
+
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// AddBoxVia starts a fresh box that an inviter admits, or that founds a circle of its own where that is nil.
+func (c *Circle) AddBoxVia(ctx context.Context, inviter *Box, name, house string) (*Box, error) {
+	b, err := c.StartBoxFromDisk(name, house)
+	switch {
+	case err != nil:
+		return nil, err
+	case inviter == nil:
+		return b, b.createCircle(ctx)
+	}
+	return b, b.joinCircle(ctx, inviter)
+}
+
+// ViewCircleState calls fn with the records at the box.
+func (b *Box) ViewCircleState(fn func(circlestate.View)) error {
+	n, err := b.RunningNode()
+	if err != nil {
+		return err
+	}
+	return n.ViewCircleState(func(v circlestate.View) error {
+		fn(v)
+		return nil
+	})
+}
+
+// CommitCommand has the box's circle do something; a refusal is an error.
+func (b *Box) CommitCommand(ctx context.Context, c circlestate.Command) error {
+	n, err := b.RunningNode()
+	if err != nil {
+		return err
+	}
+	out, err := n.ProposeCommand(ctx, c)
+	if err == nil && out.Code != circlestate.Done {
+		err = fmt.Errorf("at %s: %s", b.Name, out.Code)
+	}
+	return err
+}
+
+// AdvanceMerge takes the next step by which the box's circle, whose keepers all agree, comes to join that of an inviter.
+// It reports whether the records are closed.
+func (b *Box) AdvanceMerge(ctx context.Context, inviter *Box, keepers []*Box) (closed bool, err error) {
+	var bundle circlestate.MergeBundle
+	var pending circlestate.PendingMerge
+	if err := b.ViewCircleState(func(v circlestate.View) { bundle = v.MergeBundle(); pending, _ = v.PendingMerge() }); err != nil || pending.FrozenAt != 0 {
+		return err == nil, err
+	}
+	var preview circlestate.MergePreview
+	var code circlestate.ResultCode
+	if err := inviter.ViewCircleState(func(v circlestate.View) { preview, code = v.PreviewMerge(bundle.Redacted(), inviter.Key.BoxID(), 100) }); err != nil || code != circlestate.Done {
+		return false, fmt.Errorf("outlook: %q, %w", code, err)
+	}
+	step := circlestate.UpdatePendingMerge{Step: circlestate.MergeStepFreeze, Ticket: "ticket"}
+	switch {
+	case !pending.IsActive():
+		step.Step, step.Preview, step.Account = circlestate.MergeStepBegin, &preview, b.Account
+		err = b.ViewCircleState(func(v circlestate.View) {
+			for _, k := range keepers {
+				step.SignedAdmissions = append(step.SignedAdmissions, preview.SignAdmissions(v.Roster(), k.KeeperKey, 8)...)
+			}
+		})
+	case !pending.Accepted:
+		step.Step, step.Preview = circlestate.MergeStepAccept, &preview
+	}
+	if err != nil {
+		return false, err
+	}
+	return false, b.CommitCommand(ctx, circlestate.Command{UpdatePendingMerge: &step})
+}
+
+// TransferMergeBundle has an inviter take the closed records of the box's circle.
+func (b *Box) TransferMergeBundle(ctx context.Context, inviter *Box) error {
+	var bundle circlestate.MergeBundle
+	var pending circlestate.PendingMerge
+	if err := b.ViewCircleState(func(v circlestate.View) { bundle = v.MergeBundle(); pending, _ = v.PendingMerge() }); err != nil || pending.FrozenAt == 0 {
+		return fmt.Errorf("records at %s are not closed: %w", b.Name, err)
+	}
+	parts, merge, drop := bundle.Commands(inviter.Key, pending.Ticket, 100)
+	for _, c := range append(parts, merge, drop) {
+		if err := inviter.CommitCommand(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}

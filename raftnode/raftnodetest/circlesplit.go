@@ -1,0 +1,105 @@
+package raftnodetest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// RosterEntry is what the records at the box say of a box; zero while it is down.
+func (b *Box) RosterEntry(of *Box) (box roster.Box) {
+	if n, err := b.RunningNode(); err == nil {
+		_ = n.ViewCircleState(func(v circlestate.View) error { // without a circle nothing is known
+			box, _ = v.Roster().Box(of.Key.BoxID())
+			return nil
+		})
+	}
+	return box
+}
+
+// rosterRefs names boxes as a change of the roster does.
+func rosterRefs(r *roster.State, boxes []*Box) (list []roster.BoxRevision) {
+	for _, b := range boxes {
+		box, _ := r.Box(b.Key.BoxID())
+		list = append(list, roster.BoxRevision{Box: box.ID, Rev: box.Rev})
+	}
+	slices.SortFunc(list, func(a, b roster.BoxRevision) int { return cmp.Compare(a.Box, b.Box) })
+	return list
+}
+
+// SignSplit has the keepers of some boxes say at this one that boxes part. The circle sees to the rest.
+func (b *Box) SignSplit(ctx context.Context, leaving, signers []*Box) error {
+	n, err := b.RunningNode()
+	if err != nil {
+		return err
+	}
+	body := roster.SplitBody{Voluntary: slices.Contains(leaving, signers[0]), Time: 6}
+	err = n.ViewCircleState(func(v circlestate.View) error {
+		body.Circle, body.Boxes = v.Roster().Circle(), rosterRefs(v.Roster(), leaving)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var keys []ident.Key
+	for _, s := range signers {
+		keys = append(keys, s.KeeperKey)
+	}
+	out, err := n.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{Change: roster.NewSplit(body, keys...)}})
+	if err == nil && (out.Code != circlestate.PetitionPending || out.MissingSignatures > 0) {
+		err = fmt.Errorf("parting at %s: %q, %d more keepers", b.Name, out.Code, out.MissingSignatures)
+	}
+	return err
+}
+
+// StartOwnCircle has the box go on as a circle of its own, into which others may follow it.
+func (b *Box) StartOwnCircle(ctx context.Context, with ...*Box) error {
+	n, err := b.RunningNode()
+	if err != nil {
+		return err
+	}
+	return n.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
+		r := v.Roster()
+		return roster.NewBreakaway(roster.BreakawayBody{
+			Circle: r.Circle(), Box: b.Key.BoxID(), Head: r.Head(), CircleName: "Our Own", OtherBoxes: rosterRefs(r, with), Time: 7, Nonce: roster.NewNonce(),
+		}, b.Key, b.KeeperKey), nil
+	})
+}
+
+// MoveToCircleOf has the box move into the circle of another one, which counts it. It has ended when that
+// returns, and goes on at its next start.
+func (b *Box) MoveToCircleOf(ctx context.Context, to *Box) error {
+	n, err := b.RunningNode()
+	target, err2 := to.RunningNode()
+	if err = cmp.Or(err, err2); err != nil {
+		return err
+	}
+	var p circlestate.Placement
+	err = target.ViewCircleState(func(v circlestate.View) error {
+		p, _ = v.Placement(ident.CircleShard)
+		return nil
+	})
+	if err == nil {
+		err = n.MoveToCircle(ctx, p.ReplicaIDAt(b.Key.BoxID()), []ident.BoxID{to.Key.BoxID()})
+	}
+	if err == nil {
+		<-b.exited
+	}
+	return err
+}
+
+// CircleID is the circle that the records at the box are of; empty while it is down.
+func (b *Box) CircleID() (id ident.CircleID) {
+	if n, err := b.RunningNode(); err == nil {
+		_ = n.ViewCircleState(func(v circlestate.View) error { // without a circle there is none
+			id = v.Roster().Circle()
+			return nil
+		})
+	}
+	return id
+}

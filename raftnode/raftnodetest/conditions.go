@@ -1,0 +1,167 @@
+package raftnodetest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/raftnode"
+)
+
+// shardStatuses returns what every box that is up says of a shard.
+func (c *Circle) shardStatuses(ctx context.Context, shard ident.ShardID) (map[*Box]raftnode.ShardStatus, error) {
+	found := map[*Box]raftnode.ShardStatus{}
+	for _, b := range c.RunningBoxes() {
+		st, err := b.Node.Status(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, sh := range st.Shards {
+			if sh.Shard == shard {
+				found[b] = sh
+			}
+		}
+	}
+	return found, nil
+}
+
+// leaderStatus returns what the leader says, the one of the highest term; false while there is none.
+func (c *Circle) leaderStatus(ctx context.Context, shard ident.ShardID) (best raftnode.ShardStatus, ok bool, err error) {
+	shards, err := c.shardStatuses(ctx, shard)
+	for _, sh := range shards {
+		if sh.IsLeader && (!ok || sh.Term > best.Term) {
+			best, ok = sh, true
+		}
+	}
+	return best, ok, err
+}
+
+// HasVoters reports whether exactly these boxes vote, by the leader's word.
+func (c *Circle) HasVoters(ctx context.Context, shard ident.ShardID, boxes ...string) (bool, error) {
+	sh, ok, err := c.leaderStatus(ctx, shard)
+	var names []string
+	for _, m := range sh.Members {
+		if m.Voter {
+			names = append(names, c.BoxName(m.Box))
+		}
+	}
+	return ok && sameNames(names, boxes), err
+}
+
+func sameNames(a, b []string) bool {
+	a, b = slices.Clone(a), slices.Clone(b)
+	slices.Sort(a)
+	slices.Sort(b)
+	return slices.Equal(a, b)
+}
+
+// HasHolders reports whether exactly these of the boxes that are up hold a replica,
+// and the leader counts exactly them.
+func (c *Circle) HasHolders(ctx context.Context, shard ident.ShardID, boxes ...string) (bool, error) {
+	shards, err := c.shardStatuses(ctx, shard)
+	if err != nil {
+		return false, err
+	}
+	var holding, members []string
+	for b, sh := range shards {
+		if sh.Replica != 0 {
+			holding = append(holding, b.Name)
+		}
+	}
+	sh, ok, err := c.leaderStatus(ctx, shard)
+	for _, m := range sh.Members {
+		members = append(members, c.BoxName(m.Box))
+	}
+	if !sameNames(holding, boxes) || !sameNames(members, boxes) {
+		return false, fmt.Errorf("held by %v, counted %v", holding, members)
+	}
+	return ok, err
+}
+
+// AllReplicasComplete reports whether every replica has every entry and every chunk, by the leader's word.
+func (c *Circle) AllReplicasComplete(ctx context.Context, shard ident.ShardID) (bool, error) {
+	sh, ok, err := c.leaderStatus(ctx, shard)
+	for _, m := range sh.Members {
+		ok = ok && m.IsComplete()
+	}
+	return ok, err
+}
+
+// StatesEqual reports whether all replicas that are up have applied the same entries and
+// have equal states. Different states at one index are an error.
+func (c *Circle) StatesEqual(shard ident.ShardID) (bool, error) {
+	type state struct {
+		index uint64
+		hash  [32]byte
+	}
+	var all []state
+	for _, b := range c.RunningBoxes() {
+		var st state
+		var err error
+		if st.index, st.hash, err = b.Node.StateHash(shard); err != nil {
+			continue // no replica
+		}
+		for _, o := range all {
+			if o.index == st.index && o.hash != st.hash {
+				return false, fmt.Errorf("%s differs at index %d", b.Name, st.index)
+			}
+		}
+		all = append(all, st)
+	}
+	for _, st := range all {
+		if st != all[0] {
+			return false, nil
+		}
+	}
+	return len(all) > 0, nil
+}
+
+// AllWritesResolved reports whether no box that is up has an unsettled write.
+func (c *Circle) AllWritesResolved(ctx context.Context, shard ident.ShardID) (bool, error) {
+	shards, err := c.shardStatuses(ctx, shard)
+	for _, sh := range shards {
+		if sh.PendingWrites > 0 {
+			return false, err
+		}
+	}
+	return err == nil, err
+}
+
+// AllReplicasAsleep reports whether every replica that is up sleeps.
+func (c *Circle) AllReplicasAsleep(ctx context.Context, shard ident.ShardID) (bool, error) {
+	shards, err := c.shardStatuses(ctx, shard)
+	for _, sh := range shards {
+		if sh.Replica != 0 && !sh.Asleep {
+			return false, err
+		}
+	}
+	return err == nil && len(shards) > 0, err
+}
+
+// IsLeader reports whether a box leads.
+func (c *Circle) IsLeader(ctx context.Context, shard ident.ShardID, box string) (bool, error) {
+	sh, ok, err := c.leaderStatus(ctx, shard)
+	return ok && c.BoxName(sh.Leader) == box, err
+}
+
+// AgreeOnLeader reports whether one of these boxes leads, and all of them know it.
+func (c *Circle) AgreeOnLeader(ctx context.Context, shard ident.ShardID, boxes ...string) (bool, error) {
+	shards, err := c.shardStatuses(ctx, shard)
+	if err != nil {
+		return false, err
+	}
+	leader := shards[c.Box(boxes[0])].Leader
+	ok := slices.Contains(boxes, c.BoxName(leader))
+	for _, name := range boxes {
+		sh := shards[c.Box(name)]
+		ok = ok && sh.Leader == leader && sh.IsLeader == (c.BoxName(leader) == name)
+	}
+	return ok, nil
+}
+
+// IsPartitioned reports whether a box knows that it is apart.
+func (c *Circle) IsPartitioned(ctx context.Context, shard ident.ShardID, box string) (bool, error) {
+	shards, err := c.shardStatuses(ctx, shard)
+	return shards[c.Box(box)].Partitioned, err
+}

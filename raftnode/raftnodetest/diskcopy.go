@@ -1,0 +1,21 @@
+package raftnodetest
+
+import "errors"
+
+var errBoxRunning = errors.New("the box runs")
+
+// SnapshotDisk copies the whole disk of a box that is down. putBack puts the copy in the
+// place of the disk, when the box is down again.
+func (b *Box) SnapshotDisk() (restore func() error, err error) {
+	if b.Node != nil {
+		return nil, errBoxRunning
+	}
+	memory, dir := b.Disk.Clone(b.circle.cfg.Seed), b.circle.T.TempDir()
+	return func() error {
+		if b.Node != nil {
+			return errBoxRunning
+		}
+		b.Disk.Disk = memory.Clone(b.circle.cfg.Seed)
+		return copyDir(b.dir, dir)
+	}, copyDir(dir, b.dir)
+}

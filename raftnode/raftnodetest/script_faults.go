@@ -1,0 +1,302 @@
+package raftnodetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// namedBoxes returns the boxes that a command names.
+func (s *scriptRunner) namedBoxes(l commandLine) []*Box {
+	if l.arg(0) == "all" {
+		return s.circle.AllBoxes()
+	}
+	var boxes []*Box
+	for _, name := range l.words[1:] {
+		boxes = append(boxes, s.circle.Box(name))
+	}
+	return boxes
+}
+
+func (s *scriptRunner) cmdPartition(_ context.Context, l commandLine) error {
+	groups := [][]ident.BoxID{nil}
+	for _, name := range l.words[1:] {
+		if name == "/" {
+			groups = append(groups, nil)
+			continue
+		}
+		last := &groups[len(groups)-1]
+		*last = append(*last, s.circle.Box(name).Key.BoxID())
+	}
+	s.circle.Mesh.Partition(groups...)
+	return nil
+}
+
+func (s *scriptRunner) cmdCutLink(_ context.Context, l commandLine) error {
+	s.circle.Mesh.CutLink(s.circle.Box(l.arg(0)).Key.BoxID(), s.circle.Box(l.arg(1)).Key.BoxID())
+	return nil
+}
+
+func (s *scriptRunner) cmdHealNetwork(context.Context, commandLine) error {
+	s.circle.Mesh.Heal()
+	return nil
+}
+
+func (s *scriptRunner) cmdCrash(_ context.Context, l commandLine) error {
+	for _, b := range s.namedBoxes(l) {
+		b.Crash()
+	}
+	return nil
+}
+
+func (s *scriptRunner) cmdRestart(_ context.Context, l commandLine) error {
+	for _, b := range s.namedBoxes(l) {
+		if b.Node != nil {
+			continue
+		}
+		if err := b.Start(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *scriptRunner) cmdStop(_ context.Context, l commandLine) error {
+	for _, b := range s.namedBoxes(l) {
+		b.Stop()
+	}
+	return nil
+}
+
+func (s *scriptRunner) cmdDestroyBox(_ context.Context, l commandLine) error {
+	return s.circle.Box(l.arg(0)).Destroy()
+}
+
+func (s *scriptRunner) cmdDeclareLost(ctx context.Context, l commandLine) error {
+	var replacement ident.BoxID
+	if name := l.opts["replacement"]; name != "" {
+		replacement = s.circle.Box(name).Key.BoxID()
+	}
+	return s.circle.DeclareLost(ctx, l.arg(0), replacement)
+}
+
+// cmdTakeover has a box go on without those that are down.
+func (s *scriptRunner) cmdTakeover(ctx context.Context, l commandLine) error {
+	return s.circle.TakeOver(ctx, l.arg(0))
+}
+
+func (s *scriptRunner) cmdRejoin(ctx context.Context, l commandLine) error {
+	return s.circle.Rejoin(ctx, l.arg(0))
+}
+
+func (s *scriptRunner) cmdMergeInto(ctx context.Context, l commandLine) error {
+	return s.circle.MergeInto(ctx, l.arg(0))
+}
+
+func (s *scriptRunner) cmdReplaceBox(ctx context.Context, l commandLine) error {
+	d, err := s.circle.AddBox(ctx, l.arg(1), l.opts["house"])
+	if err != nil {
+		return err
+	}
+	return s.circle.DeclareLost(ctx, l.arg(0), d.Key.BoxID())
+}
+
+func (s *scriptRunner) cmdWaitForCompaction(ctx context.Context, l commandLine) error {
+	b, space := s.boxAndSpace(l)
+	return s.waitUntil(ctx, l, func() (bool, error) {
+		first, err := b.Log.ShardStorage(space).FirstIndex()
+		return first > 2, err
+	})
+}
+
+// cmdReportSnapshot tells whether the state of a space was sent as a whole since the start.
+func (s *scriptRunner) cmdReportSnapshot(_ context.Context, l commandLine) error {
+	sent := 0
+	for _, logLine := range s.circle.Logs.Find("", "sending snapshot") {
+		if strings.Contains(logLine.Attrs, fmt.Sprintf("shard=%s ", SpaceID(l.arg(0)))) {
+			sent++
+		}
+	}
+	if sent == 0 {
+		s.printLine("none was sent")
+	} else {
+		s.printLine("sent")
+	}
+	return nil
+}
+
+// cmdStartLoad puts small files one after the other until load-end, or so many.
+func (s *scriptRunner) cmdStartLoad(ctx context.Context, l commandLine) error {
+	name, b, space := l.arg(0), s.circle.Box(l.arg(1)), SpaceID(l.arg(2))
+	interval, err := time.ParseDuration(l.opts["every"])
+	if err != nil {
+		return err
+	}
+	ld := &backgroundLoad{stop: make(chan struct{}), done: make(chan loadResult, 1), maxFiles: l.intOption("count")}
+	s.loads[name] = ld
+	go func() { // ends with load-end
+		var w loadResult
+		for ld.maxFiles == 0 || w.files < ld.maxFiles {
+			select {
+			case <-ld.stop:
+				ld.done <- w
+				return
+			case <-time.After(interval):
+			}
+			file := fmt.Sprintf("%s-%03d", name, w.files)
+			out, copies, err := b.Put(s.t.Context(), space, file, []byte(file))
+			if err != nil || out.Status != catalog.Done {
+				w.failures = append(w.failures, fmt.Sprintf("%s %v %v", file, out.Status, err))
+			}
+			w.files++
+			if copies >= 2 {
+				w.replicated++
+			}
+		}
+		ld.done <- w
+	}()
+	return nil
+}
+
+// cmdEndLoad ends a load, or waits until it has written what it was to. In how many houses
+// its files were kept is not said of one that some of the houses may miss for seconds:
+// an election by raft's timers takes four to eight, and now and then twice that.
+func (s *scriptRunner) cmdEndLoad(_ context.Context, l commandLine) error {
+	ld := s.loads[l.arg(0)]
+	if ld.maxFiles == 0 {
+		close(ld.stop)
+	}
+	w := <-ld.done
+	switch {
+	case len(w.failures) > 0:
+		s.printLine("%d written, %d kept in 2 houses or more, failed: %v", w.files, w.replicated, w.failures)
+	case l.arg(1) == "anywhere":
+		s.printLine("all kept")
+	case w.files == w.replicated:
+		s.printLine("all kept in 2 houses or more")
+	default:
+		s.printLine("all kept, some in 1 house only")
+	}
+	return nil
+}
+
+// waitUntil waits for a condition in simulated time.
+func (s *scriptRunner) waitUntil(ctx context.Context, l commandLine, ok func() (bool, error)) error {
+	for {
+		good, err := ok()
+		if good && err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("not in time: %s (%v)", strings.Join(l.words, " "), err)
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+}
+
+// cmdWait waits for a time, or until all is as it says.
+func (s *scriptRunner) cmdWait(ctx context.Context, l commandLine) error {
+	if d, err := time.ParseDuration(l.arg(0)); err == nil {
+		time.Sleep(d) // simulated
+		return nil
+	}
+	space := SpaceID(l.arg(1))
+	if l.arg(1) == "circle" {
+		space = ident.CircleShard
+	}
+	checks := map[string]func() (bool, error){
+		// SPACE BOX…: exactly these vote
+		"voters": func() (bool, error) { return s.circle.HasVoters(ctx, space, l.words[3:]...) },
+		// SPACE BOX…: exactly these hold a replica
+		"replicas": func() (bool, error) { return s.circle.HasHolders(ctx, space, l.words[3:]...) },
+		// SPACE: every replica is up to date and whole
+		"complete": func() (bool, error) { return s.circle.AllReplicasComplete(ctx, space) },
+		// SPACE: the states of all replicas are equal
+		"same": func() (bool, error) { return s.circle.StatesEqual(space) },
+		// SPACE: no box has an unsettled write
+		"settled": func() (bool, error) { return s.circle.AllWritesResolved(ctx, space) },
+		// SPACE: it sleeps at every box
+		"asleep": func() (bool, error) { return s.circle.AllReplicasAsleep(ctx, space) },
+		// SPACE BOX: the box leads it
+		"leads": func() (bool, error) { return s.circle.IsLeader(ctx, space, l.arg(2)) },
+		// BOX: no branch waits there to come home
+		"branches": func() (bool, error) {
+			left, err := filepath.Glob(filepath.Join(s.circle.Box(l.arg(1)).dir, statedir.ShardsDir, "*"+statedir.SuffixBranch))
+			return len(left) == 0, err
+		},
+		// SPACE BOX…: one of them leads it, and all of them know; the others may think what they like
+		"led": func() (bool, error) { return s.circle.AgreeOnLeader(ctx, space, l.words[3:]...) },
+		// SPACE BOX: the box knows that it is apart
+		"apart": func() (bool, error) { return s.circle.IsPartitioned(ctx, space, l.arg(2)) },
+	}
+	check := checks[l.arg(0)]
+	if check == nil {
+		return errors.New("unknown condition")
+	}
+	return s.waitUntil(ctx, l, check)
+}
+
+// cmdStatus prints what a box says of itself and of its spaces.
+func (s *scriptRunner) cmdStatus(ctx context.Context, l commandLine) error {
+	b := s.circle.Box(l.arg(0))
+	st, err := b.Node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	var offline []string
+	for _, o := range st.Boxes {
+		if !o.Online {
+			offline = append(offline, s.circle.BoxName(o.Box))
+		}
+	}
+	slices.Sort(offline)
+	if len(offline) > 0 {
+		s.printLine("silent: %s", strings.Join(offline, ", "))
+	}
+	for _, sh := range st.Shards {
+		s.printLine("%s", s.circle.FormatShardStatus(sh))
+	}
+	return nil
+}
+
+// FormatShardStatus is a shard's status in one line that does not depend on who leads.
+func (c *Circle) FormatShardStatus(sh raftnode.ShardStatus) string {
+	var voters, learners []string
+	for _, m := range sh.Members {
+		if m.Voter {
+			voters = append(voters, c.BoxName(m.Box))
+		} else {
+			learners = append(learners, c.BoxName(m.Box))
+		}
+	}
+	slices.Sort(voters)
+	slices.Sort(learners)
+	name := "space"
+	if sh.Shard == ident.CircleShard {
+		name = "circle"
+	}
+	parts := []string{fmt.Sprintf("%s: voters %s", name, strings.Join(voters, " "))}
+	add := func(yes bool, format string, args ...any) {
+		if yes {
+			parts = append(parts, fmt.Sprintf(format, args...))
+		}
+	}
+	add(len(learners) > 0, "learners %s", strings.Join(learners, " "))
+	add(sh.Partitioned, "apart")
+	add(sh.MissingChunks, "owes chunks")
+	add(sh.PendingWrites > 0, "%d on their way", sh.PendingWrites)
+	add(sh.FailureReason != "", "stopped: %s", sh.FailureReason)
+	add(sh.HousekeepingError != "", "trouble: %s", sh.HousekeepingError)
+	add(sh.Repairs > 0, "mended %d", sh.Repairs)
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,113 @@
+package raftnode_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/raftnodetest"
+)
+
+// TestRandomRoom is the story of TestRandomCircles in which, between the other faults, keepers give less room and
+// more, to all or to one person, and disks fill up. No box takes what it may not; all other promises hold.
+func TestRandomRoom(t *testing.T) {
+	forEachSeed(t, 4, func(t *testing.T, seed uint64) {
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
+		defer cancel()
+		w := newTestEnv(t, ctx, seed, rand.NewPCG(seed, 23))
+		defer w.tearDown()
+		w.setUp()
+		w.startWorkers(seed, 2, 2, 10*time.Second)
+		w.workers.Go(func() { w.runLargeFileWriter(rand.New(rand.NewPCG(seed, 24))) })
+		for range 6 {
+			w.injectRandomFault(quotaFaults, w.randomBox(), nil)
+			w.checkInvariants()
+			w.injectRandomFault(multiHouseFaults, w.randomBox(), w.randomBox())
+			time.Sleep(w.randomDuration(5 * time.Second))
+			w.healAll()
+		}
+		w.stopWorkers()
+		w.removeAllQuotas()
+		w.checkFinalInvariants()
+	})
+}
+
+var quotaFaults = []faultFunc{(*testEnv).lowerBoxQuota, (*testEnv).lowerBoxQuota, (*testEnv).limitUserQuota, (*testEnv).removeQuotas, (*testEnv).shrinkFreeSpace}
+
+// runLargeFileWriter is somebody whose files all have chunks.
+func (w *testEnv) runLargeFileWriter(rng *rand.Rand) {
+	for n := 1_000_000; ; n++ {
+		select {
+		case <-w.stop:
+			return
+		case <-time.After(time.Duration(rng.IntN(3000)) * time.Millisecond):
+		}
+		ctx, end := context.WithTimeout(w.ctx, 40*time.Second)
+		w.putAndRecord(ctx, w.pickBox(rng), "k1", n, true, true)
+		end()
+	}
+}
+
+// changeSettings has a keeper change the settings of a box, and reports whether the box knows of it.
+func (w *testEnv) changeSettings(b *raftnodetest.Box, change func(*circlestate.BoxSettings)) bool {
+	defer w.lockSettings()()
+	ctx, end := context.WithTimeout(w.ctx, 15*time.Second)
+	defer end()
+	return b.UpdateSettings(ctx, change) == nil
+}
+
+// randomLimitNearUsage draws a bound somewhere about what a box has.
+func (w *testEnv) randomLimitNearUsage(b *raftnodetest.Box) int64 {
+	_, used := b.Chunks.Usage()
+	return 1 + used/2 + w.rng.Int64N(used+100_000)
+}
+
+func (w *testEnv) lowerBoxQuota(b, _ *raftnodetest.Box) {
+	limit := w.randomLimitNearUsage(b)
+	if w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.QuotaConfirmed = limit, true }) && b != w.c.AllBoxes()[0] {
+		w.checkStaysWithinQuota(b, limit)
+	}
+}
+
+func (w *testEnv) limitUserQuota(b, _ *raftnodetest.Box) {
+	quotas := map[ident.AccountID]int64{w.c.AllBoxes()[0].Account: w.randomLimitNearUsage(b)}
+	w.changeSettings(b, func(s *circlestate.BoxSettings) { s.AccountQuotas = quotas })
+	time.Sleep(w.randomDuration(20 * time.Second))
+}
+
+func (w *testEnv) removeQuotas(b, _ *raftnodetest.Box) {
+	b.SetFreeSpace(1 << 30)
+	w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.QuotaConfirmed, s.AccountQuotas = 0, false, nil })
+}
+
+func (w *testEnv) shrinkFreeSpace(b, _ *raftnodetest.Box) {
+	b.SetFreeSpace(w.rng.Int64N(100_000))
+	time.Sleep(w.randomDuration(20 * time.Second))
+}
+
+// checkStaysWithinQuota guards that a box whose keeper has nothing there grows no further than it may.
+func (w *testEnv) checkStaysWithinQuota(b *raftnodetest.Box, limit int64) {
+	time.Sleep(time.Second) // what was let in before
+	_, previous := b.Chunks.Usage()
+	for range 15 {
+		time.Sleep(time.Second)
+		_, used := b.Chunks.Usage()
+		if used > max(previous, limit) {
+			w.Errorf("%s is given %d bytes, had %d and has %d", b.Name, limit, previous, used)
+			return
+		}
+		previous = used
+	}
+}
+
+func (w *testEnv) removeAllQuotas() {
+	for _, b := range w.remainingBoxes() {
+		b.SetFreeSpace(1 << 30)
+		w.eventually("room at "+b.Name, func() (bool, error) {
+			return w.changeSettings(b, func(s *circlestate.BoxSettings) { s.CircleQuota, s.QuotaConfirmed, s.AccountQuotas = 0, false, nil }), nil
+		})
+	}
+}

@@ -1,0 +1,102 @@
+package raftnode_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/raftnodetest"
+)
+
+// TestRandomCards puts old copies of cards back while people write, and while those who
+// know better are away. Nothing that was kept in two houses is lost, and all states end alike.
+func TestRandomCards(t *testing.T) {
+	forEachSeed(t, 13, func(t *testing.T, seed uint64) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		w := newTestEnv(t, ctx, seed, rand.NewPCG(seed, 11))
+		defer w.tearDown()
+		w.disksRollBack = true
+		w.setUp()
+		w.eventually("every replica at level 2", w.upgradeAll)
+		w.startWorkers(seed, 3, 40, time.Second)
+		for range 1 + w.rng.IntN(2) {
+			w.runRollbackEpisode()
+		}
+		w.stopWorkers()
+		w.checkFinalInvariants()
+		t.Logf("%d times states had parted", len(w.c.Logs.Find("", "states have parted")))
+	})
+}
+
+// runRollbackEpisode is one episode, which ends in peace.
+func (w *testEnv) runRollbackEpisode() {
+	boxes := w.remainingBoxes()
+	w.rng.Shuffle(len(boxes), func(i, j int) { boxes[i], boxes[j] = boxes[j], boxes[i] })
+	rolledBack, lagging, upToDate := boxes[0], boxes[1:1+len(boxes)/2], boxes[1+len(boxes)/2:]
+	laggingKnowWatermark := w.rng.IntN(3) == 0 // those who are late have heard of more than the copy has
+	if !laggingKnowWatermark {
+		w.takeOffline(lagging)
+	}
+	w.shutDownRandomly(rolledBack)
+	restoreDisk, err := rolledBack.SnapshotDisk()
+	if err != nil {
+		w.Fatal(err)
+	}
+	w.ensureRunning(rolledBack)
+	if laggingKnowWatermark {
+		time.Sleep(w.randomDuration(15 * time.Second))
+		w.takeOffline(lagging)
+	}
+	time.Sleep(5*time.Second + w.randomDuration(20*time.Second))
+	if w.rng.IntN(5) > 0 {
+		w.takeOffline(upToDate)
+	}
+	w.excuseLocalWrites(rolledBack)
+	w.shutDownRandomly(rolledBack)
+	if err := restoreDisk(); err != nil {
+		w.Fatal(err)
+	}
+	w.startAndConnect(append(slices.Clone(lagging), rolledBack))
+	time.Sleep(w.randomDuration(30 * time.Second))
+	w.healAll()
+	for range w.rng.IntN(3) {
+		time.Sleep(w.randomDuration(5 * time.Second))
+		w.injectRandomFault(faultsWhileConnected, w.randomBox(), w.randomBox())
+	}
+	w.healAll()
+	for _, shard := range []ident.ShardID{ident.CircleShard, w.space} {
+		w.eventually("complete after an old card", func() (bool, error) { return w.c.AllReplicasComplete(w.ctx, shard) })
+		if _, err := w.c.StatesEqual(shard); err != nil {
+			w.Errorf("shard %s is said to be complete: %v", shard, err)
+		}
+	}
+	w.eventually("every branch at home", func() (bool, error) { return !hasAnyBranch(w.c), nil })
+	w.waitForRecovery("the old card")
+}
+
+// takeOffline has boxes go off, or lose their lines.
+func (w *testEnv) takeOffline(boxes []*raftnodetest.Box) {
+	for _, b := range boxes {
+		if w.rng.IntN(3) > 0 {
+			w.shutDownRandomly(b)
+			continue
+		}
+		for _, o := range w.remainingBoxes() {
+			cutBothWays(w, b, o)
+		}
+	}
+}
+
+// startAndConnect has boxes run and reach each other.
+func (w *testEnv) startAndConnect(boxes []*raftnodetest.Box) {
+	for _, b := range boxes {
+		w.ensureRunning(b)
+		for _, o := range boxes {
+			w.c.Mesh.RestoreLink(b.Key.BoxID(), o.Key.BoxID())
+		}
+	}
+}

@@ -1,0 +1,255 @@
+package raftnode_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/raftnodetest"
+)
+
+// TestRandomPartings has one or two of two to five houses part while people write and plugs are pulled, and go on as a
+// circle of their own. Both sides decide again, each has what was there before and what its boxes took after, and what
+// was written in between is on one side at least.
+func TestRandomPartings(t *testing.T) {
+	forEachSeed(t, 4, func(t *testing.T, seed uint64) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		q := newSplitScenario(t, ctx, seed)
+		defer q.circle.Close()
+		defer q.logStateOnFailure()
+		stop := q.startWriters(seed)
+		defer stop()
+		q.splitCircle()
+		q.bootstrapNewCircle()
+		for _, b := range q.movingBoxes[1:] {
+			q.moveToNewCircle(b)
+		}
+		q.maybeCutPower()
+		stop()
+		q.checkSide(q.stayingBoxes)
+		q.checkSide(q.movingBoxes)
+		q.checkFilesOnEitherSide()
+	})
+}
+
+// splitScenario is one run.
+type splitScenario struct {
+	*testing.T
+	ctx                       context.Context
+	circle                    *raftnodetest.Circle
+	rng                       *rand.Rand
+	movingBoxes, stayingBoxes []*raftnodetest.Box
+	spaces                    []ident.ShardID // each has a copy on either side
+
+	mu          sync.Mutex // guards what follows
+	partitioned bool       // the sides do not hear each other
+	ackedFiles  []ackedFile
+}
+
+// ackedFile was answered with yes.
+type ackedFile struct {
+	space      ident.ShardID
+	name       string
+	acceptedBy *raftnodetest.Box // nil: all houses had it before anybody signed
+	afterSplit bool              // it was begun when the sides had parted
+}
+
+func (f ackedFile) content() []byte { return bytes.Repeat([]byte(f.name), 2_000) }
+
+func newSplitScenario(t *testing.T, ctx context.Context, seed uint64) *splitScenario {
+	q := &splitScenario{T: t, ctx: ctx, rng: rand.New(rand.NewPCG(seed, 23))}
+	q.circle = raftnodetest.New(t, raftnodetest.Config{Seed: seed, RetainedLogEntries: 16, CompactionThreshold: 48, Logger: testLogger()})
+	houses := 2 + int(seed%4)
+	for _, name := range []string{"a", "b", "c", "d", "e"}[:houses] {
+		_, err := q.circle.AddBox(ctx, name, name+" house")
+		requireNoErrors(t, err)
+	}
+	boxes := q.circle.AllBoxes()
+	q.rng.Shuffle(houses, func(i, j int) { boxes[i], boxes[j] = boxes[j], boxes[i] })
+	n := min(1+q.rng.IntN(2), houses-1)
+	q.movingBoxes, q.stayingBoxes = boxes[:n], boxes[n:]
+	waitForVoterCount(t, ctx, q.circle, ident.CircleShard, []int{2, 3, 3, 5}[houses-2])
+	requireNoErrors(t, q.circle.RaiseLevel(ctx, 2))
+	for i, b := range []*raftnodetest.Box{q.movingBoxes[n-1], q.stayingBoxes[0]} {
+		space, err := b.CreateSpaceWithCopies(ctx, fmt.Sprint("files", i), max(n, houses-n)+1)
+		requireNoErrors(t, err)
+		f := ackedFile{space: space, name: "before"}
+		mustPut(t, ctx, b, space, f.name, f.content())
+		waitUntil(t, ctx, "complete", func() bool { ok, err := q.circle.AllReplicasComplete(ctx, space); return ok && err == nil })
+		q.spaces, q.ackedFiles = append(q.spaces, space), append(q.ackedFiles, f)
+	}
+	return q
+}
+
+// startWriters has somebody put new files at each box, until stop is called.
+func (q *splitScenario) startWriters(seed uint64) (stop func()) {
+	ctx, end := context.WithCancel(q.ctx)
+	var users sync.WaitGroup
+	for i, b := range q.circle.AllBoxes() {
+		rng := rand.New(rand.NewPCG(seed, uint64(i)))
+		users.Go(func() {
+			for n := 0; ctx.Err() == nil; n++ {
+				time.Sleep(time.Duration(rng.IntN(6_000)) * time.Millisecond)
+				q.mu.Lock()
+				f := ackedFile{q.spaces[rng.IntN(len(q.spaces))], fmt.Sprint(b.Name, n), b, q.partitioned}
+				q.mu.Unlock()
+				runID := b.Generation()
+				if out, _, err := b.Put(ctx, f.space, f.name, f.content()); err == nil && !out.Status.IsRejected() && runID == b.Generation() {
+					q.mu.Lock()
+					q.ackedFiles = append(q.ackedFiles, f)
+					q.mu.Unlock()
+				}
+			}
+		})
+	}
+	return func() { end(); users.Wait() }
+}
+
+// maybeCutPower pulls a plug, perhaps, after a while.
+func (q *splitScenario) maybeCutPower() {
+	time.Sleep(time.Duration(q.rng.IntN(3_000)) * time.Millisecond)
+	if all := q.circle.AllBoxes(); q.rng.IntN(3) > 0 {
+		q.powerCycle(all[q.rng.IntN(len(all))])
+	}
+}
+
+func (q *splitScenario) powerCycle(b *raftnodetest.Box) {
+	b.CutPower()
+	time.Sleep(time.Duration(q.rng.IntN(2_000)) * time.Millisecond)
+	requireNoErrors(q.T, b.Start())
+}
+
+// splitCircle has either side sign, and cuts the links as soon as one of those who stay knows.
+func (q *splitScenario) splitCircle() {
+	signers := q.movingBoxes
+	if len(q.stayingBoxes) > 1 && q.rng.IntN(2) == 0 {
+		signers = q.stayingBoxes[:2]
+	}
+	q.maybeCutPower()
+	waitUntil(q.T, q.ctx, "signed", func() bool { return q.isSplit() || signers[0].SignSplit(q.ctx, q.movingBoxes, signers) == nil })
+	for end := time.Now().Add(3 * time.Minute); !q.isSplit(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			q.Fatal("they do not part")
+		}
+		if all := q.circle.AllBoxes(); q.rng.IntN(2_000) == 0 {
+			q.powerCycle(all[q.rng.IntN(len(all))])
+		}
+	}
+	var ids []ident.BoxID
+	for _, b := range q.movingBoxes {
+		ids = append(ids, b.Key.BoxID())
+	}
+	q.circle.Mesh.Partition(ids)
+	q.mu.Lock()
+	q.partitioned = true
+	q.mu.Unlock()
+	q.maybeCutPower()
+}
+
+func (q *splitScenario) isSplit() bool {
+	return slices.ContainsFunc(q.stayingBoxes, func(b *raftnodetest.Box) bool { return b.RosterEntry(q.movingBoxes[0]).Status == roster.StatusSplitOff })
+}
+
+// bootstrapNewCircle has the first of those who go begin, perhaps with a power cut on the way.
+func (q *splitScenario) bootstrapNewCircle() {
+	first := q.movingBoxes[0]
+	old := first.CircleID()
+	first.AllowFailure()
+	for attempt := 0; first.CircleID() == old; attempt++ {
+		ctx, end := context.WithTimeout(q.ctx, 30*time.Second)
+		done := make(chan error, 1)
+		go func() { done <- first.StartOwnCircle(ctx, q.movingBoxes[1:]...) }()
+		if attempt == 0 && q.rng.IntN(2) == 0 {
+			time.Sleep(time.Duration(q.rng.IntN(3)) * time.Millisecond)
+			q.powerCycle(first)
+		}
+		err := <-done
+		if end(); attempt > 3 {
+			q.Fatalf("no circle of its own: %v", err)
+		}
+	}
+	q.maybeCutPower()
+}
+
+func (q *splitScenario) moveToNewCircle(b *raftnodetest.Box) {
+	waitUntil(q.T, q.ctx, b.Name+" follows", func() bool { return b.MoveToCircleOf(q.ctx, q.movingBoxes[0]) == nil })
+	q.powerCycle(b)
+	if q.rng.IntN(2) == 0 {
+		q.powerCycle(b)
+	}
+	if got, want := b.CircleID(), q.movingBoxes[0].CircleID(); got != want {
+		q.Fatalf("%s is in circle %s, want %s", b.Name, got, want)
+	}
+}
+
+// checkSide wants a side to decide again, with all its houses, and to have its files at each of them.
+func (q *splitScenario) checkSide(side []*raftnodetest.Box) {
+	if q.movingBoxes[0].CircleID() == q.stayingBoxes[0].CircleID() {
+		q.Fatal("both sides are one circle")
+	}
+	for _, b := range side {
+		waitUntil(q.T, q.ctx, b.Name+" decides", func() bool {
+			return b.UpdateSettings(q.ctx, func(*circlestate.BoxSettings) {}) == nil
+		})
+		for _, space := range q.spaces {
+			n := 0
+			waitUntil(q.T, q.ctx, "a write at "+b.Name+" is decided", func() bool {
+				n++
+				out, copies, err := b.Put(q.ctx, space, fmt.Sprint("last ", b.Name, n), []byte("goes on"))
+				return err == nil && out.Status == catalog.Done && out.Index > 0 && copies >= min(2, len(side))
+			})
+		}
+		waitUntil(q.T, q.ctx, "a willing house has all", func() bool { ok, err := circleHasWillingHolders(q.ctx, b); return ok && err == nil })
+		for _, f := range q.ackedFiles {
+			if f.acceptedBy == nil || f.afterSplit && slices.Contains(side, f.acceptedBy) {
+				mustGet(q.T, q.ctx, b, f.space, f.name, f.content())
+			}
+		}
+	}
+}
+
+func (q *splitScenario) checkFilesOnEitherSide() {
+	for _, f := range q.ackedFiles {
+		waitUntil(q.T, q.ctx, f.name+" on one side at least", func() bool {
+			return slices.ContainsFunc([]*raftnodetest.Box{q.stayingBoxes[0], q.movingBoxes[0]}, func(b *raftnodetest.Box) bool {
+				if _, err := b.Stat(q.ctx, f.space, f.name); errors.Is(err, catalog.ErrNotFound) {
+					return false
+				}
+				ctx, end := context.WithTimeout(q.ctx, 5*time.Second)
+				defer end()
+				got, err := b.Get(ctx, f.space, f.name)
+				return err == nil && bytes.Equal(got, f.content())
+			})
+		})
+	}
+	q.Logf("%d of %d houses went, %d files", len(q.movingBoxes), len(q.circle.AllBoxes()), len(q.ackedFiles))
+}
+
+// logStateOnFailure logs, after a failure, who went and what each box knows of its shards.
+func (q *splitScenario) logStateOnFailure() {
+	if !q.Failed() {
+		return
+	}
+	for _, b := range q.circle.RunningBoxes() {
+		st, _ := b.Node.Status(q.ctx) // an empty one says that, too
+		q.Logf("%s is %s; place among those who go: %d", b.Name, b.Key.BoxID().Short(), slices.Index(q.movingBoxes, b))
+		_ = b.Node.ViewCircleState(func(v circlestate.View) error {
+			for _, sh := range st.Shards {
+				p, _ := v.Placement(sh.Shard)
+				q.Logf("  %+v\n  placed: %+v", sh, p)
+			}
+			return nil
+		})
+	}
+}

@@ -1,0 +1,451 @@
+package raftnode_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/iotest"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/raftnodetest"
+	"redhen/raftnode/storage/chunk"
+)
+
+// smallFileSize is the size of a file of one chunk in these tests.
+const smallFileSize = 20_000
+
+// freeSpaceFixture is a circle of level 2 with a space of a's at all its boxes.
+type freeSpaceFixture struct {
+	*testing.T
+	ctx      context.Context
+	circle   *raftnodetest.Circle
+	ownerBox *raftnodetest.Box
+	space    ident.ShardID
+}
+
+func withFreeSpaceFixture(t *testing.T, boxes string, fn func(w freeSpaceFixture)) {
+	withCircle(t, strings.Fields(boxes), func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, len(c.AllBoxes()))
+		w := freeSpaceFixture{t, ctx, c, c.Box("a"), createSpace(t, ctx, c, len(c.AllBoxes()))}
+		w.must(c.RaiseLevel(ctx, 2))
+		fn(w)
+	})
+}
+
+func (w freeSpaceFixture) must(err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
+// writeAndDelete writes versions of a file and removes it.
+func (w freeSpaceFixture) writeAndDelete(name string, versions ...[]byte) {
+	w.Helper()
+	for _, data := range versions {
+		mustPut(w.T, w.ctx, w.ownerBox, w.space, name, data)
+	}
+	_, _, err := w.ownerBox.Remove(w.ctx, w.space, name)
+	w.must(err)
+	time.Sleep(time.Second)
+}
+
+func (w freeSpaceFixture) fillAllDisks() {
+	for _, b := range w.circle.RunningBoxes() {
+		b.SetFreeSpace(0)
+	}
+}
+
+// uploadAndWrite is a write of a's keeper at a.
+func (w freeSpaceFixture) uploadAndWrite(name string, data []byte, size int64) (copies int, err error) {
+	s := w.ownerBox.Node.Space(w.space)
+	c, err := s.UploadFor(w.ctx, w.ownerBox.Account, bytes.NewReader(data), size)
+	if err == nil {
+		_, copies, err = s.Write(w.ctx, w.ownerBox.Account, catalog.Op{Kind: catalog.Put, Name: name, Content: &c}, 0)
+	}
+	return copies, err
+}
+
+func (w freeSpaceFixture) checkWriteFits(data []byte, size int64) {
+	w.Helper()
+	if copies, err := w.uploadAndWrite("new", data, size); err != nil || copies < min(2, len(w.circle.AllBoxes())) {
+		w.Fatalf("kept in %d houses, %v", copies, err)
+	}
+	mustGet(w.T, w.ctx, w.ownerBox, w.space, "new", data)
+}
+
+func (w freeSpaceFixture) listTrash() []catalog.TrashEntry {
+	rows, err := w.ownerBox.Node.Space(w.space).ListTrash(w.ctx, "", 100)
+	w.must(err)
+	return rows
+}
+
+// checkTrash checks what can still come back, the oldest first.
+func (w freeSpaceFixture) checkTrash(want string) {
+	w.Helper()
+	var names []string
+	for _, r := range slices.Backward(w.listTrash()) {
+		names = append(names, r.Entry.Name)
+	}
+	if got := strings.Join(names, " "); got != want {
+		w.Errorf("removed files: %q, want %q", got, want)
+	}
+}
+
+func (w freeSpaceFixture) emptyTrash() {
+	op := catalog.Op{Kind: catalog.Purge}
+	for _, r := range w.listTrash() {
+		op.PurgeRefs = append(op.PurgeRefs, r.Ref())
+	}
+	if len(op.PurgeRefs) > 0 {
+		_, _, err := w.ownerBox.Node.Space(w.space).Write(w.ctx, w.ownerBox.Account, op, 0)
+		w.must(err)
+	}
+	time.Sleep(2 * time.Second)
+}
+
+// checkChunkHolders checks which boxes have a chunk.
+func (w freeSpaceFixture) checkChunkHolders(data []byte, want string) {
+	w.Helper()
+	var names []string
+	for _, b := range w.circle.RunningBoxes() {
+		if b.Chunks.SizeOf(chunk.Sum(data)) > 0 {
+			names = append(names, b.Name)
+		}
+	}
+	if got := strings.Join(names, " "); got != want {
+		w.Errorf("the chunk is at %q, want %q", got, want)
+	}
+}
+
+func (w freeSpaceFixture) waitForCompleteReplicas() {
+	w.Helper()
+	ctx, end := context.WithTimeout(w.ctx, time.Minute)
+	defer end()
+	for _, b := range w.circle.RunningBoxes() {
+		waitUntil(w.T, ctx, b.Name+" owes nothing", func() bool { return isCompleteVoter(w.T, ctx, w.circle, w.space, b) })
+	}
+}
+
+func TestReclaim_PurgesOldestTrashThatFreesSpace(t *testing.T) {
+	for _, boxes := range []string{"a", "a b c"} {
+		withFreeSpaceFixture(t, boxes, func(w freeSpaceFixture) {
+			other, err := w.ownerBox.CreateSpace(w.ctx, "other")
+			w.must(err)
+			waitForVoterCount(w.T, w.ctx, w.circle, other, len(w.circle.AllBoxes()))
+			mustPut(w.T, w.ctx, w.ownerBox, other, "same", randomBytes(1, smallFileSize))
+			w.writeAndDelete("shared", randomBytes(1, smallFileSize))
+			w.writeAndDelete("note", []byte("small"))
+			w.writeAndDelete("twin1", randomBytes(2, smallFileSize))
+			w.writeAndDelete("versions", randomBytes(3, smallFileSize), randomBytes(4, smallFileSize))
+			w.writeAndDelete("twin2", randomBytes(2, smallFileSize))
+			w.writeAndDelete("young", randomBytes(5, smallFileSize))
+			w.fillAllDisks()
+			for _, b := range w.circle.AllBoxes() {
+				b.CutPower()
+				w.must(b.Start())
+			}
+			w.waitForCompleteReplicas()
+			if _, err := w.uploadAndWrite("huge", randomBytes(6, 5*smallFileSize), 5*smallFileSize); !errors.Is(err, chunk.ErrDiskFull) {
+				w.Errorf("what cannot fit: %v", err)
+			}
+			if _, err := w.ownerBox.Node.Space(w.space).UploadFor(w.ctx, "00000000000000ee", bytes.NewReader(randomBytes(6, smallFileSize)), smallFileSize); !errors.Is(err, chunk.ErrDiskFull) {
+				w.Errorf("of somebody else: %v", err)
+			}
+			w.checkTrash("shared note twin1 versions twin2 young")
+			w.checkWriteFits(randomBytes(7, 3*smallFileSize), 3*smallFileSize)
+			w.checkTrash("shared note young")
+			time.Sleep(2 * time.Second)
+			w.waitForCompleteReplicas()
+			w.checkChunkHolders(randomBytes(3, smallFileSize), "")
+			w.checkChunkHolders(randomBytes(1, smallFileSize), boxes)
+			w.must(w.ownerBox.Node.ViewCircleState(func(v circlestate.View) error {
+				if r, _ := v.Events(1)[0].AsFileEvent(); r.Owner != w.ownerBox.Account || strings.Join(r.Names, " ") != "twin1 versions twin2" {
+					w.Errorf("the diary: %+v", r)
+				}
+				return nil
+			}))
+		})
+	}
+}
+
+func TestReclaim_PurgesFolderFileByFile(t *testing.T) {
+	for _, boxes := range []string{"a", "a b c"} {
+		withFreeSpaceFixture(t, boxes, func(w freeSpaceFixture) {
+			_, _, err := w.ownerBox.Node.Space(w.space).Write(w.ctx, w.ownerBox.Account, catalog.Op{Kind: catalog.Mkdir, Name: "films"}, 0)
+			w.must(err)
+			for i := range 5 {
+				mustPut(w.T, w.ctx, w.ownerBox, w.space, "films/"+strconv.Itoa(i), randomBytes(byte(i), smallFileSize))
+			}
+			w.writeAndDelete("films")
+			w.writeAndDelete("young", randomBytes(5, smallFileSize))
+			w.fillAllDisks()
+			w.checkWriteFits(randomBytes(6, 2*smallFileSize), 2*smallFileSize)
+			w.checkTrash("films young")
+			time.Sleep(2 * time.Second)
+			w.waitForCompleteReplicas()
+			w.checkChunkHolders(randomBytes(2, smallFileSize), boxes)
+			w.must(w.ownerBox.Node.ViewCircleState(func(v circlestate.View) error {
+				if r, _ := v.Events(1)[0].AsFileEvent(); !slices.Equal(r.Names, []string{"films/0", "films/1"}) {
+					w.Errorf("the diary: %+v", r)
+				}
+				return nil
+			}))
+			_, err = w.uploadAndWrite("more", randomBytes(7, 3*smallFileSize), 3*smallFileSize)
+			w.must(err)
+			w.checkTrash("young")
+		})
+	}
+}
+
+func TestReclaim_ForUploadOfUnknownLength(t *testing.T) {
+	withFreeSpaceFixture(t, "a", func(w freeSpaceFixture) {
+		for i, name := range strings.Fields("1 2 3 4") {
+			w.writeAndDelete(name, randomBytes(byte(i), chunk.MaxSize))
+		}
+		w.fillAllDisks()
+		w.checkWriteFits(randomBytes(9, 3*chunk.MaxSize), 0)
+		w.checkTrash("4")
+		if _, err := w.uploadAndWrite("long", randomBytes(8, 2*chunk.MaxSize), 0); !errors.Is(err, raftnode.ErrReclaimedTooLittle) {
+			w.Errorf("too long: %v", err)
+		}
+	})
+}
+
+func TestReclaim_CollectsGarbageBeforeTrash(t *testing.T) {
+	withFreeSpaceFixture(t, "a", func(w freeSpaceFixture) {
+		w.writeAndDelete("old", randomBytes(1, smallFileSize))
+		_, err := w.ownerBox.Node.Space(w.space).Upload(w.ctx, io.MultiReader(bytes.NewReader(randomBytes(2, smallFileSize)), iotest.ErrReader(io.ErrUnexpectedEOF)))
+		w.must(err)
+		w.fillAllDisks()
+		w.checkWriteFits(randomBytes(3, smallFileSize), smallFileSize)
+		w.checkTrash("old")
+	})
+}
+
+func TestReclaim_OnlyForAMajority(t *testing.T) {
+	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
+		for i, name := range strings.Fields("1 2 3") {
+			w.writeAndDelete(name, randomBytes(byte(i), smallFileSize))
+		}
+		w.circle.Box("b").SetFreeSpace(-smallFileSize)
+		_, err := w.uploadAndWrite("c has room", randomBytes(7, smallFileSize), smallFileSize)
+		w.must(err)
+		w.circle.Box("c").SetFreeSpace(0)
+		if copies, err := w.uploadAndWrite("huge", randomBytes(8, 9*smallFileSize), 0); err != nil || copies != 1 {
+			w.Errorf("what fits here alone: kept in %d houses, %v", copies, err)
+		}
+		w.checkTrash("1 2 3")
+		w.checkWriteFits(randomBytes(9, smallFileSize), smallFileSize)
+		w.checkTrash("2 3")
+	})
+}
+
+func TestReclaim_WhileHousesAreOffline(t *testing.T) {
+	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
+		c := w.circle.Box("c")
+		mustPut(w.T, w.ctx, c, w.space, "leased", randomBytes(1, smallFileSize))
+		time.Sleep(time.Second)
+		_, err := w.ownerBox.Chunks.LeaseToHolder(chunk.HolderSetOf(string(c.Key.BoxID())), []chunk.Hash{chunk.Sum(randomBytes(1, smallFileSize))}, time.Now().Add(time.Hour).UnixMilli())
+		w.must(err) // its push may have been cut when b had answered
+		w.writeAndDelete("leased")
+		w.writeAndDelete("free", randomBytes(2, smallFileSize))
+		w.writeAndDelete("last", randomBytes(3, smallFileSize))
+		w.fillAllDisks()
+		c.Stop()
+		time.Sleep(10 * time.Second)
+		w.checkWriteFits(randomBytes(4, smallFileSize), smallFileSize)
+		w.checkTrash("leased last")
+		w.circle.Box("b").Stop()
+		time.Sleep(10 * time.Second)
+		if _, err := w.uploadAndWrite("apart", randomBytes(5, smallFileSize), smallFileSize); !errors.Is(err, raftnode.ErrCannotReclaimNow) {
+			w.Errorf("apart: %v", err)
+		}
+		w.checkTrash("leased last")
+	})
+}
+
+func TestReclaim_RequiresLevel2(t *testing.T) {
+	withCircle(t, []string{"a"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		w := freeSpaceFixture{t, ctx, c, c.Box("a"), createSpace(t, ctx, c, 1)}
+		w.writeAndDelete("old", randomBytes(1, smallFileSize))
+		w.fillAllDisks()
+		if _, err := w.uploadAndWrite("new", randomBytes(2, smallFileSize), smallFileSize); !errors.Is(err, chunk.ErrDiskFull) || !errors.Is(err, raftnode.ErrOutdatedBox) {
+			t.Errorf("at level 1: %v", err)
+		}
+		w.must(c.RaiseLevel(ctx, 2))
+		w.checkWriteFits(randomBytes(2, smallFileSize), smallFileSize)
+	})
+}
+
+func TestImmediateGC_KeepsChunksOfActiveUploads(t *testing.T) {
+	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
+		inActiveUpload, inPendingWrite, inOfflineUpload, unreferenced := randomBytes(1, chunk.MaxSize), randomBytes(2, smallFileSize), randomBytes(3, chunk.MaxSize), randomBytes(4, smallFileSize)
+		w.writeAndDelete("old", inActiveUpload, inPendingWrite, inOfflineUpload, unreferenced)
+		for box, data := range map[string][]byte{"b": inActiveUpload, "c": inOfflineUpload} {
+			r, pipe := io.Pipe()
+			defer pipe.CloseWithError(io.ErrClosedPipe)
+			go w.circle.Box(box).Node.Space(w.space).Upload(w.ctx, r)
+			pipe.Write(data)
+		}
+		_, err := w.ownerBox.PreparePut(w.ctx, w.space, "waits", inPendingWrite)
+		w.must(err)
+		time.Sleep(time.Second)
+		c, second := w.circle.Box("c").Key.BoxID(), "b c" // its upload goes to one other house
+		if w.ownerBox.Chunks.LeaseHolders(chunk.Sum(inOfflineUpload))&chunk.HolderSetOf(string(c)) != 0 {
+			second = "a c"
+		}
+		w.circle.Mesh.Partition([]ident.BoxID{c})
+		time.Sleep(20 * time.Second)
+		w.fillAllDisks()
+		w.emptyTrash()
+		w.checkChunkHolders(unreferenced, "c")
+		w.checkChunkHolders(inActiveUpload, "a b c")
+		w.checkChunkHolders(inPendingWrite, "a b c")
+		w.checkChunkHolders(inOfflineUpload, second)
+		w.circle.Box("c").Crash()
+		w.must(w.circle.Box("c").Start())
+		w.circle.Mesh.Heal()
+		time.Sleep(time.Minute)
+		w.checkChunkHolders(inOfflineUpload, "")
+		w.checkChunkHolders(unreferenced, "")
+	})
+}
+
+// A write's chunks come by a stream, its entry by frames: b is one of its two holders, and has not heard of it.
+func TestImmediateGC_KeepsPushedChunks(t *testing.T) {
+	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
+		a := waitForLeader(w.T, w.ctx, w.circle, w.space)
+		others := slices.DeleteFunc(w.circle.AllBoxes(), func(o *raftnodetest.Box) bool { return o == a })
+		b, data := others[0], randomBytes(1, smallFileSize)
+		others[1].SetFreeSpace(0)
+		w.circle.Mesh.SetFrameFilter(func(_, to ident.BoxID, frame []byte) bool {
+			return to != b.Key.BoxID() || !bytes.Contains(frame, []byte("unheard"))
+		})
+		mustPut(w.T, w.ctx, a, w.space, "unheard", data)
+		time.Sleep(time.Second)
+		b.SetFreeSpace(0)
+		if _, err := b.PreparePut(w.ctx, w.space, "more", randomBytes(2, smallFileSize)); !errors.Is(err, chunk.ErrDiskFull) || !hasChunkOnDisk(b, chunk.Sum(data)) {
+			w.Errorf("a holder gave the chunk up: %v", err)
+		}
+	})
+}
+
+// A write waits for a space whose only house is away.
+func TestImmediateGC_KeepsChunksOfPendingWrite(t *testing.T) {
+	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
+		b, c, data := w.circle.Box("b"), w.circle.Box("c"), randomBytes(1, smallFileSize)
+		solo, err := c.CreateSpaceWithCopies(w.ctx, "solo", 1)
+		w.must(err)
+		waitForVoterCount(w.T, w.ctx, w.circle, solo, 1)
+		w.writeAndDelete("old", data, randomBytes(2, smallFileSize))
+		op, err := b.PreparePut(w.ctx, solo, "waits", data)
+		w.must(err)
+		c.Stop()
+		_, _, err = b.Node.Space(solo).Write(w.ctx, b.Account, op, 0)
+		w.must(err)
+		w.fillAllDisks()
+		w.emptyTrash()
+		w.checkChunkHolders(data, "a b")
+		w.checkChunkHolders(randomBytes(2, smallFileSize), "")
+	})
+}
+
+// Each box writes the same bytes again and again, while the others remove theirs for good and clear.
+func TestImmediateGC_ConcurrentWithWrites(t *testing.T) {
+	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
+		w.circle.Mesh.SetDefaultLink(transport.LinkConfig{Latency: 10 * time.Millisecond})
+		data := randomBytes(1, smallFileSize)
+		var all sync.WaitGroup
+		for i, b := range w.circle.AllBoxes() {
+			b.SetFreeSpace(9 * smallFileSize)
+			all.Go(func() {
+				for round := range 12 {
+					time.Sleep(time.Duration(i*round) * 23 * time.Millisecond)
+					copies := mustPut(w.T, w.ctx, b, w.space, b.Name, data)
+					time.Sleep(30 * time.Millisecond)
+					lack := slices.DeleteFunc(w.circle.AllBoxes(), func(o *raftnodetest.Box) bool { return o.Chunks.SizeOf(chunk.Sum(data)) > 0 })
+					if copies < 2 || len(lack) > 1 {
+						w.Errorf("kept in %d houses, and %d lack it", copies, len(lack))
+					}
+					_, _, err := b.Remove(w.ctx, w.space, b.Name)
+					w.must(err)
+					time.Sleep(30 * time.Millisecond)
+					w.emptyTrash()
+				}
+			})
+		}
+		all.Wait()
+		w.checkChunkHolders(data, "")
+	})
+}
+
+func TestReclaim_ForConcurrentUploads(t *testing.T) {
+	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
+		for i := range 9 {
+			w.writeAndDelete(strconv.Itoa(i), randomBytes(byte(i), smallFileSize))
+		}
+		w.fillAllDisks()
+		var all sync.WaitGroup
+		for i := range 8 {
+			all.Go(func() {
+				if copies, err := w.uploadAndWrite(strconv.Itoa(i), randomBytes(byte(20+i), smallFileSize), smallFileSize); err != nil || copies < 2 {
+					w.Errorf("kept in %d houses, %v", copies, err)
+				}
+			})
+		}
+		all.Wait()
+		// What goes makes room at three boxes, and two are enough for an upload: one that goes past a may spare a removed file.
+		// Sixteen chunks need the room of six.
+		stay := min(max(len(w.listTrash()), 1), 3)
+		w.checkTrash(strings.Join([]string{"6", "7", "8"}[3-stay:], " "))
+		for i := range 8 {
+			data := randomBytes(byte(20+i), smallFileSize)
+			mustGet(w.T, w.ctx, w.ownerBox, w.space, strconv.Itoa(i), data)
+			without := slices.DeleteFunc(w.circle.RunningBoxes(), func(b *raftnodetest.Box) bool { return b.Chunks.Has(chunk.Sum(data)) })
+			if len(without) > 1 {
+				w.Errorf("%d boxes lack file %d", len(without), i)
+			}
+		}
+	})
+}
+
+func TestPurge_ClearsMissingChunks(t *testing.T) {
+	withFreeSpaceFixture(t, "a b c", func(w freeSpaceFixture) {
+		w.circle.Box("c").SetFreeSpace(0)
+		w.writeAndDelete("old", randomBytes(1, smallFileSize))
+		time.Sleep(10 * time.Second)
+		w.fillAllDisks()
+		w.emptyTrash()
+		w.checkChunkHolders(randomBytes(1, smallFileSize), "")
+		w.waitForCompleteReplicas()
+	})
+}
+
+func TestReclaimEstimate_IsEqualAtEveryBox(t *testing.T) {
+	withFreeSpaceFixture(t, "a b", func(w freeSpaceFixture) {
+		var err error
+		w.space, err = w.ownerBox.CreateSpaceWithCopies(w.ctx, "solo", 1)
+		w.must(err)
+		waitForVoterCount(w.T, w.ctx, w.circle, w.space, 1)
+		mustPut(w.T, w.ctx, w.ownerBox, w.space, "stays", randomBytes(1, smallFileSize))
+		w.writeAndDelete("old", randomBytes(1, smallFileSize), randomBytes(2, smallFileSize), []byte("small"))
+		for _, b := range w.circle.AllBoxes() {
+			contents, frees, err := b.Node.Space(w.space).EstimatePurge(w.ctx, []catalog.NodeID{w.listTrash()[0].Entry.Node})
+			if err != nil || len(contents) != 3 || frees != smallFileSize+5 {
+				w.Errorf("at %s: %d contents, %d bytes, %v", b.Name, len(contents), frees, err)
+			}
+		}
+	})
+}

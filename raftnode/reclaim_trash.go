@@ -1,0 +1,131 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/maintenance/gc"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/manifest"
+)
+
+// purgeCandidate is a removed file, or one in a removed folder, that may go for good to make room.
+type purgeCandidate struct {
+	Space     ident.ShardID    `cbor:"1,keyasint"`
+	TrashKey  catalog.TrashRef `cbor:"2,keyasint"`
+	Name      string           `cbor:"3,keyasint"`
+	TrashedAt int64            `cbor:"4,keyasint"` // of its removal
+}
+
+// choosePurgeCandidates returns the oldest of what a person has removed that makes room here. It looks at more of
+// it only while that is not enough: all may be too much for the memory.
+func (rm *diskReclaimer) choosePurgeCandidates(ctx context.Context, author ident.AccountID, want reclaimGoal) ([]purgeCandidate, error) {
+	if rm.circle.Level() < 2 {
+		return nil, ErrOutdatedBox
+	}
+	if t, owner := rm.quotas.termsFor(want.space); author != owner && rm.quotas.ledger.RemainingFor(t, owner).LimitedBy.IsQuota() {
+		return nil, errTrashTooSmall // what the author has removed may not count against that figure
+	}
+	if err := rm.gcLock.Acquire(ctx, 1); err != nil { // what is free must not grow meanwhile
+		return nil, err
+	}
+	defer rm.gcLock.Release(1)
+	for limit := 1024; rm.quotas.remaining(want.space).Shortfall(want.immediate) > 0; limit *= 8 {
+		items, err := rm.oldestTrashItems(author, limit)
+		if err != nil || len(items) == 0 {
+			return nil, cmp.Or(err, errTrashTooSmall)
+		}
+		chosen, err := rm.chooseAmong(ctx, items, want)
+		if len(items) < limit || !errors.Is(err, errTrashTooSmall) && !errors.Is(err, ErrCannotReclaimNow) {
+			return chosen, err
+		}
+	}
+	return nil, nil
+}
+
+// chooseAmong returns the first rows that make room.
+func (rm *diskReclaimer) chooseAmong(ctx context.Context, items []purgeCandidate, want reclaimGoal) (chosen []purgeCandidate, err error) {
+	var estimator gc.ReclaimEstimator
+	reps := rm.replicas.all()
+	for _, item := range items {
+		rep := reps[item.Space]
+		if rep == nil {
+			return nil, errNoReplica
+		}
+		data, err := rep.dataUnder(ctx, item.TrashKey.Node, func(manifest.Content) {})
+		if err != nil {
+			return nil, err
+		}
+		estimator.AddCandidate(data)
+	}
+	silent, err := rm.gcRoots.survey(ctx, estimator.RecordReference)
+	if err != nil {
+		return nil, err
+	}
+	var leased int64
+	first, frees := estimator.SelectCandidates(rm.quotas.remaining(want.space).Shortfall(want.immediate), func(h chunk.Hash) int64 {
+		if rm.cfg.Chunks.LeaseHolders(h)&silent != 0 {
+			leased += rm.cfg.Chunks.SizeOf(h)
+			return 0
+		}
+		return rm.cfg.Chunks.SizeOf(h)
+	})
+	switch shortfall := rm.quotas.remaining(want.space).Shortfall(want.total); {
+	case frees+leased < shortfall:
+		return nil, errTrashTooSmall
+	case frees < shortfall:
+		return nil, ErrCannotReclaimNow
+	}
+	for _, i := range first {
+		chosen = append(chosen, items[i])
+	}
+	return chosen, nil
+}
+
+// oldestTrashItems returns the oldest of what was removed in the spaces here that a person has alone.
+func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (items []purgeCandidate, err error) {
+	var spaces []circlestate.Space
+	err = rm.circle.ViewCircleState(func(v circlestate.View) error {
+		spaces = v.Spaces()
+		return nil
+	})
+	for _, space := range spaces {
+		rep := rm.replicas.get(space.ID)
+		if err != nil || rep == nil || space.Owner != author || len(space.Members) > 0 {
+			continue
+		}
+		err = rep.State.View(func(rd kv.Reader) error {
+			for _, p := range (catalog.View{Reader: rd}).TrashFiles(limit) {
+				items = append(items, purgeCandidate{space.ID, p.Ref, p.Name, p.Time})
+			}
+			return nil
+		})
+	}
+	slices.SortStableFunc(items, func(a, b purgeCandidate) int { return cmp.Compare(a.TrashedAt, b.TrashedAt) })
+	return items[:min(limit, len(items))], err
+}
+
+// dataUnder returns what ends with a node, and shows each of its contents.
+func (r *replica) dataUnder(ctx context.Context, node catalog.NodeID, visit func(manifest.Content)) (t gc.DeletionCandidate, err error) {
+	var chunked []manifest.Content // walked later: a look at the state should be short
+	err = r.State.View(func(rd kv.Reader) error {
+		for c := range (catalog.View{Reader: rd}).ContentsUnder(node) {
+			if visit(c); len(c.Chunks) > 0 {
+				chunked = append(chunked, c)
+			} else if !r.trimFailed.Load() {
+				t.InlineBytes += c.Size
+			}
+		}
+		return nil
+	})
+	for i := 0; i < len(chunked) && err == nil; i++ {
+		err = r.contents.walkChunks(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
+	}
+	return t, err
+}

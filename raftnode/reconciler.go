@@ -1,0 +1,152 @@
+package raftnode
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
+)
+
+// replicaReconciler has this box hold the replicas that the circle wants it to hold, and no others.
+type replicaReconciler struct {
+	*nodeCore
+	loop        *raftLoop
+	proposer    *entryProposer
+	spaces      *spaceRegistry
+	maintenance *maintenanceRunner
+	lifecycle   *replicaLifecycle
+	eras        *eraManager
+
+	reconcileQueued atomic.Bool            // the circle will be followed soon
+	cleanedUp       map[ident.ShardID]bool // removed spaces of which nothing is left here; cleanUpPurgedSpaces's
+}
+
+// scheduleReconcile has the circle shard followed soon, once for any number of entries.
+func (sw *replicaReconciler) scheduleReconcile() {
+	if sw.reconcileQueued.Swap(true) {
+		return
+	}
+	sw.loopQueue.put(func() {
+		sw.reconcileQueued.Store(false)
+		sw.reconcileAll()
+	})
+}
+
+// reconcileAll does what the circle shard says: who is there, and which replicas
+// this box holds. On the loop.
+func (sw *replicaReconciler) reconcileAll() {
+	placements := map[ident.ShardID]circlestate.Placement{}
+	first := map[ident.ShardID][]placement.Replica{}
+	err := sw.circle.ViewCircleState(func(v circlestate.View) error {
+		sw.peers.UpdateFromRoster(v.Roster())
+		sw.loop.setDeparted(departedBoxesOf(v))
+		if self, _ := v.Roster().Box(sw.cfg.Box); self.Status.IsLockedOut() {
+			return nil // it keeps all that it has, whatever the others plan
+		}
+		for shard, p := range v.Placements() {
+			placements[shard] = p
+			if s, ok := v.Space(shard); ok {
+				first[shard] = s.InitialReplicas
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		err = sw.markPlacedIDsUsed(placements)
+	}
+	if err != nil {
+		if !errors.Is(err, ErrNoCircle) {
+			sw.health.setError(ident.CircleShard, err)
+		}
+		return
+	}
+	if sw.replicas.get(ident.CircleShard).salvagedState != nil {
+		clear(placements) // no replica begins or ends by records that were read in part
+	}
+	for shard, p := range placements {
+		sw.reconcileShard(shard, p, first[shard])
+	}
+	sw.circle.notifyChanged()
+}
+
+// reconcileShard begins the replica that this box should hold, and ends one
+// that neither the placement nor the shard itself counts any more.
+func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.Placement, first []placement.Replica) {
+	if p.Lost != nil {
+		sw.reconcileLostSpace(shard, p.Lost)
+		return
+	}
+	var mine *placement.Replica
+	for i := range p.Replicas {
+		if p.Replicas[i].Box == sw.cfg.Box {
+			mine = &p.Replicas[i]
+		}
+	}
+	g := sw.loop.groups[shard]
+	if rep := sw.replicas.get(shard); g == nil && rep != nil {
+		return // being healed
+	}
+	if g != nil {
+		g.revivesLostSpace = false
+	}
+	if g != nil && mine != nil && mine.ID == p.EraFirstReplica && g.id != mine.ID && p.Era > g.membership.Era {
+		if shard != ident.CircleShard { // that one began its era before the directory could say so
+			sw.eras.beginEra(g, recovery.EraIntent{OldID: g.id, NewID: mine.ID, Era: p.Era}, func(error) {})
+		}
+		return
+	}
+	if g != nil && shard != ident.CircleShard && g.rep.predatesEra(p.Era) {
+		sw.eras.leaveOldEra(g)
+		return
+	}
+	// A directory that never heard of the number here is older than the replica.
+	newer := g != nil && g.id >= p.NextReplicaID
+	if g != nil {
+		g.setPlaced(newer || mine != nil && mine.ID == g.id || shard == ident.CircleShard)
+		if g.memberStatus == statusRemoved && g.compareBeforeRemoval && !g.rep.isRemovedFromMembership() {
+			sw.eras.compareAndLeave(g)
+		} else if g.memberStatus == statusRemoved {
+			sw.lifecycle.removeFormerMember(g)
+			g = nil
+		}
+	}
+	if mine != nil && mine.ID == p.EraFirstReplica && mine.ID > sw.replicaDir.HighestUsedID(shard) && replicadir.FileExists(sw.replicaDir.Replica(shard, mine.ID).BranchPath()) {
+		return // a merge broke off, and these are the records of the side that goes: an empty replica would outlive them
+	}
+	if g == nil && mine != nil && shard != ident.CircleShard {
+		err := sw.lifecycle.create(shard, mine.ID, sw.initialMembership(shard, p, first, mine.ID))
+		if err != nil || sw.loop.failedCreates[shard] {
+			sw.health.setError(shard, err)
+		}
+		if sw.loop.failedCreates[shard] = err != nil; err == nil {
+			delete(sw.loop.failedCreates, shard)
+		}
+	}
+}
+
+// markPlacedIDsUsed takes the numbers of the placements for used, where the box has lost its own notes; on the loop.
+func (sw *replicaReconciler) markPlacedIDsUsed(placements map[ident.ShardID]circlestate.Placement) error {
+	if !replicadir.FileExists(sw.replicaDir.Path(statedir.ReplicaIDsLostFile)) || len(placements) == 0 {
+		return nil
+	}
+	for shard, p := range placements {
+		// mutant: vote again under forgotten numbers
+		if sw.replicas.get(shard) != nil {
+			continue
+		}
+		if err := sw.replicaDir.MarkIDUsed(shard, p.ReplicaIDAt(sw.cfg.Box)); err != nil {
+			return err
+		}
+	}
+	rep := sw.replicas.get(ident.CircleShard)
+	if last, err := rep.Log.LastIndex(); err != nil || rep.AppliedIndex() < last || rep.salvagedState != nil || rep.currentPhase() == phaseEnding {
+		return err // its log, or the state that follows, may tell of more
+	}
+	return atomicfile.Remove(sw.replicaDir.Path(statedir.ReplicaIDsLostFile))
+}

@@ -1,0 +1,126 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/replica/replicadir"
+)
+
+// A replica whose log is lost does not know what it promised: for whom it voted, and which entries it
+// said it had. Where the others decide without it, it gets another number. Where they
+// cannot, it is one of two voters at most, and then its promises are known all the same (repair_vouch.go).
+
+// recoverFromLostLog finds a place for a replica whose log was lost. What the log
+// alone knew of this box's own writes is put into the journal first.
+func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) {
+	for ctx.Err() == nil {
+		err := h.recovery.JournalOwnWrites(rep.Shard)
+		var p recovery.RestartPoint
+		if err == nil {
+			p, err = h.findResumePoint(ctx, rep)
+		}
+		if errors.Is(err, errOthersHaveQuorum) {
+			p = recovery.RestartPoint{}
+			if p.ID, err = h.requestNewReplicaID(ctx, rep); err == nil {
+				err = h.raiseReadFloor(ctx, rep.Shard)
+			}
+		}
+		if errors.Is(err, errOldEra) {
+			if err = h.eras.leaveOldEraWithoutLog(ctx, rep); err == nil {
+				return
+			}
+		}
+		if err == nil {
+			h.loopQueue.put(func() { h.restartReplica(rep, p) })
+			return
+		}
+		h.log.Info("cannot begin anew yet", "shard", rep.Shard, "err", err)
+		sleepCtx(ctx, slowRetryDelay)
+	}
+}
+
+// raiseReadFloor asks another box for all that is decided by now. What readers here have seen before may
+// be more than the state that is left: it shows nothing again before it has as much.
+func (h *replicaRepairer) raiseReadFloor(ctx context.Context, shard ident.ShardID) error {
+	if shard == ident.CircleShard {
+		return nil
+	}
+	r, err := h.spaces.Space(shard).readOnce(ctx, readRequest{Shard: shard, Kind: readStats})
+	if err == nil && r.Applied == 0 {
+		err = errReplicaBehind
+	}
+	return err
+}
+
+// restartReplica starts a replica in its new place; on the loop.
+func (h *replicaRepairer) restartReplica(rep *replica, p recovery.RestartPoint) {
+	h.lifecycle.endReplica(rep, endOptions{newID: p.ID, retryDelay: restoreRetryDelay, steps: func() error {
+		err := replicadir.RunSteps(h.recovery.RestartSteps(rep.Replica, p))
+		if err == nil {
+			h.recordLogRepair(rep, p)
+		}
+		return err
+	}})
+}
+
+func (h *replicaRepairer) recordLogRepair(rep *replica, p recovery.RestartPoint) {
+	h.log.Info("replica begins anew", "shard", rep.Shard, "replica", p.ID, "alone", p.MayHaveLostEntries)
+	m := repairCounts{logs: 1}
+	if p.MayHaveLostEntries {
+		m.salvaged = 1
+	}
+	h.health.recordRepairs(rep.Shard, m)
+}
+
+// distantTerm returns a term that nobody can have reached who has heard of none above the given one.
+func distantTerm(term uint64) uint64 { return term + 1<<10 + rand.Uint64N(1<<10) }
+
+// Why a replica whose log is lost gets no new number.
+var (
+	errOldEra    = errors.New("the shard goes on in a later era")
+	errNotMember = errors.New("the others do not count this box")
+)
+
+// requestNewReplicaID has the circle count this box's replica under a new number. A state of an old era gets none in a later
+// one: it may have what nobody else has, and would be taken for theirs. That of the circle's shard waits until it is let in (Rejoin).
+func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica) (ident.ReplicaID, error) {
+	p, err := h.stateTransfer.requestPlacement(ctx, rep.Shard)
+	switch placedID := p.ReplicaIDAt(h.cfg.Box); {
+	case err != nil:
+		return 0, err
+	case rep.Shard != ident.CircleShard && rep.predatesEra(p.Era):
+		return 0, errOldEra
+	case rep.Shard == ident.CircleShard && (placedID == 0 || rep.predatesEra(p.Era)):
+		return 0, errNotMember
+	}
+	next := max(p.NextReplicaID, rep.ID+1)
+	for i, r := range p.Replicas {
+		switch {
+		case r.Box != h.cfg.Box:
+		case r.ID != rep.ID:
+			return r.ID, nil // decided by an earlier try; if the card forgot that, its count tells (group_watermark.go)
+		default:
+			p.Replicas[i].ID = next
+		}
+	}
+	callCtx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	out, err := h.proposer.ProposeCommand(callCtx, circlestate.Command{SetPlacement: &circlestate.SetPlacement{
+		Shard: rep.Shard, IfVersion: p.Version, Replicas: slices.SortedFunc(slices.Values(p.Replicas), compareReplicaIDs), NextReplicaID: next + 1,
+	}})
+	if err == nil && out.Code != circlestate.Done {
+		err = fmt.Errorf("new number refused: %s", out.Code)
+	}
+	return next, err
+}
+
+func compareReplicaIDs(a, b placement.Replica) int { return cmp.Compare(a.ID, b.ID) }

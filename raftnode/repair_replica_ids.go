@@ -1,0 +1,89 @@
+package raftnode
+
+import (
+	"context"
+	"slices"
+
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/replica/recovery"
+)
+
+// A box that was in a circle and has lost its states with the notes beside them does not know which numbers
+// it has used. The others tell it under which ones they count it, and it takes all of those for used: none of
+// them begins as if it had never voted (recreate).
+
+// recoverCircleShard asks the others, until a box that was in a circle holds a replica of its shard again.
+func (h *replicaRepairer) recoverCircleShard(ctx context.Context) {
+	for h.cfg.CircleRemains == recovery.DiskHasCircle && h.replicas.get(ident.CircleShard) == nil {
+		err := h.recreateCircleReplica(ctx)
+		if err == nil {
+			h.hooks.onCircleChanged()
+			return
+		}
+		h.log.Debug("records of the circle not to be had now", "err", err)
+		if !sleepCtx(ctx, slowRetryDelay) {
+			return
+		}
+	}
+}
+
+func (h *replicaRepairer) recreateCircleReplica(ctx context.Context) error {
+	p, err := h.stateTransfer.requestPlacement(ctx, ident.CircleShard)
+	if err != nil {
+		return err
+	}
+	id := p.ReplicaIDAt(h.cfg.Box)
+	if id == 0 {
+		return errNotMember
+	}
+	if err := h.copyPeerCircleState(ctx, id, h.refreshStateOffers(ctx)); err != nil {
+		return err
+	}
+	if err := h.replicaDir.MarkIDUsed(ident.CircleShard, id); err != nil {
+		return err
+	}
+	return h.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
+}
+
+// copyPeerCircleState gives a replica that has no log either the state of a friend. It may have to wait for all the
+// others before it votes again; for the box to know its people, one is enough.
+func (h *replicaRepairer) copyPeerCircleState(ctx context.Context, id ident.ReplicaID, from []ident.BoxID) error {
+	if len(from) == 0 {
+		return ErrPartitioned
+	}
+	if last, err := h.cfg.RaftLog.ShardStorage(ident.CircleShard).LastIndex(); err != nil || last > 0 {
+		return err
+	}
+	if err := h.stateTransfer.fetchPeerState(ctx, ident.CircleShard, from, id); err != nil {
+		return err
+	}
+	return atomicfile.Rename(h.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState), h.replicaDir.Replica(ident.CircleShard, id).Path)
+}
+
+// refreshStateOffers has the others offer the circle's records as they have them now, and returns those who have the
+// newest. A copy that was on offer before may lack numbers that this box has used since.
+func (h *replicaRepairer) refreshStateOffers(ctx context.Context) (newest []ident.BoxID) {
+	all, _ := h.reporter.CircleStatus(ctx) // then there is nobody
+	var maxIndex uint64
+	for _, st := range all {
+		i := slices.IndexFunc(st.Shards, func(s ShardStatus) bool { return s.Shard == ident.CircleShard })
+		if i < 0 || st.Box == h.cfg.Box {
+			continue
+		}
+		var r stateReply
+		callCtx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
+		err := h.rpc.Call(callCtx, st.Box, serviceState, stateRequest{Shard: ident.CircleShard, MinIndex: st.Shards[i].Applied}, &r)
+		cancel()
+		switch {
+		case err != nil || !r.Available:
+		case r.Index > maxIndex:
+			maxIndex, newest = r.Index, []ident.BoxID{st.Box}
+		case r.Index == maxIndex:
+			newest = append(newest, st.Box)
+		}
+	}
+	return newest
+}

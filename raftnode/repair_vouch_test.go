@@ -1,0 +1,184 @@
+package raftnode_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/raftnodetest"
+)
+
+// restartWithoutLog pulls the plug of boxes, takes their raft logs away, and starts them again.
+func restartWithoutLog(t *testing.T, boxes ...*raftnodetest.Box) {
+	t.Helper()
+	for _, b := range boxes {
+		b.Crash()
+	}
+	for _, b := range boxes {
+		if err := b.DeleteLog(); err != nil {
+			t.Fatal(err)
+		}
+		if err := b.Start(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func waitForRepair(t *testing.T, ctx context.Context, shard ident.ShardID, boxes ...*raftnodetest.Box) {
+	t.Helper()
+	for _, b := range boxes {
+		waitUntil(t, ctx, "the replica of "+b.Name+" is healed", func() bool {
+			sh := shardStatusAt(t, ctx, b, shard)
+			return sh.FailureReason == "" && sh.Leader != ""
+		})
+	}
+}
+
+// Of two houses one loses its log. Nobody decides without it, and no person does anything: the other
+// house knows what it promised.
+func TestVouch_OtherOfTwoHousesVouchesForLostLog(t *testing.T) {
+	for _, loser := range []string{"a", "b"} {
+		t.Run(loser, func(t *testing.T) {
+			withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+				waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+				space := createSpace(t, ctx, c, 2)
+				time.Sleep(10 * time.Second) // the states are on the disk
+				before := map[ident.ShardID]ident.ReplicaID{}
+				lost := c.Box(loser)
+				for i := range 20 { // the last ones are in the logs alone
+					if copies := mustPut(t, ctx, c.AllBoxes()[i%2], space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1)); copies != 2 {
+						t.Fatalf("kept in %d houses", copies)
+					}
+				}
+				for _, shard := range []ident.ShardID{ident.CircleShard, space} {
+					before[shard] = replicaIDAt(t, ctx, lost, shard)
+				}
+				restartWithoutLog(t, lost)
+				for shard, id := range before {
+					waitForRepair(t, ctx, shard, c.AllBoxes()...)
+					if got := replicaIDAt(t, ctx, lost, shard); got != id {
+						t.Errorf("replica %d became %d: nobody could decide that", id, got)
+					}
+				}
+				for _, b := range c.AllBoxes() {
+					if copies := mustPut(t, ctx, b, space, "after-"+b.Name, []byte("whole again")); copies != 2 {
+						t.Errorf("kept in %d houses", copies)
+					}
+				}
+				waitUntil(t, ctx, "complete", func() bool { ok, err := c.AllReplicasComplete(ctx, space); return ok && err == nil })
+				waitUntilOK(t, ctx, "the same", func() (bool, error) { return c.StatesEqual(space) }) // one may lag for a moment
+				c.Mesh.Partition([]ident.BoxID{lost.Key.BoxID()})                                     // it has all by itself
+				for i := range 20 {
+					mustGet(t, ctx, lost, space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1))
+				}
+			})
+		})
+	}
+}
+
+// A house that has just joined does not vote yet when the only voter loses its log.
+func TestVouch_LearnerVouchesForSoleVoter(t *testing.T) {
+	withCircleConfig(t, raftnodetest.Config{SecondVoterDelay: time.Hour}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		a, b := c.Box("a"), c.Box("b")
+		space := createSpace(t, ctx, c, 1)
+		waitUntil(t, ctx, "b has a copy", func() bool {
+			ok, err := c.AllReplicasComplete(ctx, space)
+			return ok && err == nil && replicaIDAt(t, ctx, b, space) != 0
+		})
+		time.Sleep(10 * time.Second)
+		for i := range 10 {
+			mustPut(t, ctx, a, space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1))
+		}
+		time.Sleep(time.Second)
+		restartWithoutLog(t, a)
+		waitForRepair(t, ctx, ident.CircleShard, a, b)
+		waitForRepair(t, ctx, space, a, b)
+		for i := range 10 {
+			mustGet(t, ctx, a, space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1))
+		}
+		mustPut(t, ctx, b, space, "after", []byte("goes on"))
+		mustGet(t, ctx, a, space, "after", []byte("goes on"))
+		if len(c.Logs.Find("b", "vouches for a replica whose log is lost")) == 0 || len(c.Logs.Find("", "states have parted")) > 0 {
+			t.Error("a went on without asking b") // a branch would bring the files home all the same
+		}
+	})
+}
+
+// The power failed in all houses, and took all logs: they go on with the states that they have.
+func TestVouch_AllHousesLoseTheirLogs(t *testing.T) {
+	for _, names := range [][]string{{"a", "b"}, {"a", "b", "c"}} {
+		t.Run(fmt.Sprint(len(names)), func(t *testing.T) { checkRecoveryFromAllLogsLost(t, names) })
+	}
+}
+
+func checkRecoveryFromAllLogsLost(t *testing.T, names []string) {
+	withCircle(t, names, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, len(names))
+		space := createSpace(t, ctx, c, len(names))
+		for i := range 10 {
+			mustPut(t, ctx, c.AllBoxes()[i%2], space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1))
+		}
+		time.Sleep(10 * time.Second) // the states are on the disk
+		restartWithoutLog(t, c.AllBoxes()...)
+		waitForRepair(t, ctx, ident.CircleShard, c.AllBoxes()...)
+		waitForRepair(t, ctx, space, c.AllBoxes()...)
+		for i := range 10 {
+			mustGet(t, ctx, c.AllBoxes()[1-i%2], space, fmt.Sprintf("f%d", i), patternBytes(i*3_000+1))
+		}
+		if copies := mustPut(t, ctx, c.Box("b"), space, "after", []byte("goes on")); copies < 2 {
+			t.Errorf("kept in %d houses", copies)
+		}
+	})
+}
+
+// A box that hears nobody does not vouch for a replica of which it never heard: that may be of another era.
+func TestVouch_RefusedForUnknownReplica(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+		a, b := c.Box("a"), c.Box("b")
+		space := createSpace(t, ctx, c, 2)
+		id := replicaIDAt(t, ctx, a, space)
+		c.Mesh.Partition([]ident.BoxID{a.Key.BoxID()})
+		time.Sleep(10 * time.Second)
+		if b.Node.WouldVouchFor(ctx, space, a.Key.BoxID(), id+100) {
+			t.Error("b vouches for a replica that it does not know")
+		}
+		if !b.Node.WouldVouchFor(ctx, space, a.Key.BoxID(), id) {
+			t.Error("b does not vouch for the other one of two")
+		}
+	})
+}
+
+// A house whose log is lost is given up, and comes home at once: the other one has just begun to go on without its vote,
+// and cannot without its word. It is not gone before that is decided.
+func TestRejoin_VoterStaysUntilRemovalCommits(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+		space := createSpace(t, ctx, c, 2)
+		a, b := c.Box("a"), c.Box("b")
+		waitUntil(t, ctx, "b leads", func() bool {
+			mustPut(t, ctx, b, space, "f", []byte("1"))
+			return shardStatusAt(t, ctx, b, space).IsLeader
+		})
+		a.Crash()
+		if err := a.DeleteLog(); err != nil {
+			t.Fatal(err)
+		}
+		c.Logs.Reset()
+		waitUntil(t, ctx, "b goes on without a", func() bool { return b.TakeOver(ctx, a.Key.BoxID()) == nil })
+		waitUntil(t, ctx, "the vote of a is to go, or b went on alone already", func() bool {
+			return slices.ContainsFunc(append(c.Logs.Find("b", "conf change proposed"), c.Logs.Find("b", "era begins")...),
+				func(l raftnodetest.LogLine) bool { return strings.Contains(l.Attrs, space.String()) })
+		})
+		if err := a.Start(); err != nil {
+			t.Fatal(err)
+		}
+		waitUntil(t, ctx, "a is home", func() bool { return c.Rejoin(ctx, "a") == nil })
+		waitForVoterCount(t, ctx, c, space, 2)
+		mustPut(t, ctx, a, space, "f", []byte("2"))
+	})
+}

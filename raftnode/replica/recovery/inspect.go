@@ -1,0 +1,152 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/replica/replicadir"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/raftlog"
+)
+
+// DiskState says how much of a circle is on the disk of a box.
+type DiskState int
+
+// What can be there.
+const (
+	DiskEmpty            DiskState = iota
+	DiskPartialBootstrap           // the founder's replica, in which no circle was begun
+	DiskPartialJoin                // a replica that never got its first state
+	DiskHasCircle                  // anything more
+)
+
+// InspectStateDir looks at a state directory on which no Node is open. It changes nothing.
+func InspectStateDir(dir string, log *raftlog.Log, chunks *chunk.Store) (DiskState, error) {
+	// mutant: take a box with chunks for new
+	for range chunks.All() {
+		return DiskHasCircle, nil
+	}
+	journals, err := listShardFiles(filepath.Join(dir, statedir.JournalsDir))
+	if err != nil || len(journals) > 0 || hasLogHistory(log) {
+		return DiskHasCircle, err
+	}
+	dir = filepath.Join(dir, statedir.ShardsDir)
+	names, err := listShardFiles(dir)
+	switch {
+	case err != nil || slices.ContainsFunc(names, isPostBootstrapFile):
+		return DiskHasCircle, err
+	case len(names) == 0:
+		return DiskEmpty, nil
+	}
+	for _, name := range names {
+		if _, id, ok := replicadir.ParseStateFileName(name); ok {
+			return inspectCircleState(filepath.Join(dir, name), id), nil
+		}
+	}
+	return DiskHasCircle, nil
+}
+
+// listShardFiles lists the whole files in a folder that bear the name of a shard.
+func listShardFiles(dir string) (names []string, err error) {
+	files, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("look for a circle: %w", err)
+	}
+	for _, f := range files {
+		name := f.Name()
+		_, err := ident.ParseShardID(name[:max(0, strings.IndexAny(name, "-."))])
+		if err == nil && !strings.HasSuffix(name, statedir.SuffixNew) {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// isPostBootstrapFile reports whether a file of a shard is none of those that founding and joining begin with.
+func isPostBootstrapFile(name string) bool {
+	return !strings.HasPrefix(name, ident.CircleShard.String()) ||
+		slices.ContainsFunc([]string{statedir.SuffixQuarantined, statedir.SuffixLogLost, statedir.SuffixBranch}, func(suffix string) bool { return strings.Contains(name, suffix) })
+}
+
+// hasLogHistory reports whether a log has, or had, more than the elections of a box that is about to found a circle.
+func hasLogHistory(log *raftlog.Log) bool {
+	return slices.ContainsFunc(log.Shards(), func(shard ident.ShardID) bool {
+		s := log.ShardStorage(shard)
+		first, err := s.FirstIndex()
+		last, err2 := s.LastIndex()
+		if shard != ident.CircleShard || errors.Join(err, err2) != nil || first > 2 {
+			return true
+		}
+		if last < first {
+			return false
+		}
+		entries, err := s.Entries(first, last+1, math.MaxUint64)
+		return err != nil || slices.ContainsFunc(entries, func(e *pb.Entry) bool { return len(e.GetData()) > 0 })
+	})
+}
+
+// inspectCircleState judges the state of the circle's shard where nothing else is there.
+func inspectCircleState(path string, id ident.ReplicaID) DiskState {
+	founded := false
+	err := viewStateFile(path, func(r kv.Reader) error {
+		v := new(circlestate.StateMachine).View(r)
+		founded = v.Roster() != nil
+		return v.Err()
+	})
+	switch {
+	case err != nil || founded:
+		return DiskHasCircle
+	case id == FirstReplicaID:
+		return DiskPartialBootstrap
+	}
+	return DiskPartialJoin
+}
+
+// viewStateFile reads a state file that nobody has open.
+func viewStateFile(path string, fn func(kv.Reader) error) error {
+	state, err := kv.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(state.View(fn), state.Close())
+}
+
+// ReplicaOwners yields, for each state in a state directory that can tell, the box whose replica it is; the
+// circle's first. No Node may be open on the directory.
+func ReplicaOwners(dir string) iter.Seq[ident.BoxID] {
+	dir = filepath.Join(dir, statedir.ShardsDir)
+	return func(yield func(ident.BoxID) bool) {
+		names, _ := listShardFiles(dir) // what cannot be read tells nothing
+		for _, name := range names {
+			_, id, ok := replicadir.ParseStateFileName(name)
+			if !ok {
+				continue
+			}
+			var m confstate.Membership
+			err := viewStateFile(filepath.Join(dir, name), func(r kv.Reader) (err error) {
+				m, err = confstate.Read(r)
+				return err
+			})
+			if err == nil && m.BoxByReplica[id] != "" && !yield(m.BoxByReplica[id]) {
+				return
+			}
+		}
+	}
+}
+
+// FirstReplicaID is the number of the replica that a circle begins with.
+const FirstReplicaID ident.ReplicaID = 1

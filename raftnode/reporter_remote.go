@@ -1,0 +1,85 @@
+package raftnode
+
+import (
+	"context"
+	"hash/fnv"
+	"slices"
+	"sync"
+
+	"redhen/provision/ident"
+	"redhen/provision/wire"
+)
+
+// Most of a Status is its shards, a few hundred bytes each, and in a circle at rest they stay as they are: they are not told twice.
+
+// statusRequest asks for a Status.
+type statusRequest struct {
+	ShardsHash uint64 `cbor:"1,keyasint,omitempty"` // the sum of the shards that the box told last; only to one that sends signs
+}
+
+// statusReply answers it.
+type statusReply struct {
+	Status
+	ShardsUnchanged bool `cbor:"20,keyasint,omitempty"` // the shards are those of Have, and left out
+}
+
+// shardStatusCache is what each box told last of its shards.
+type shardStatusCache struct {
+	mu    sync.Mutex
+	byBox map[ident.BoxID][]ShardStatus
+}
+
+func (t *shardStatusCache) get(box ident.BoxID) []ShardStatus {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.byBox[box]
+}
+
+func (t *shardStatusCache) put(box ident.BoxID, shards []ShardStatus) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byBox == nil {
+		t.byBox = map[ident.BoxID][]ShardStatus{}
+	}
+	t.byBox[box] = shards
+}
+
+func hashShardStatuses(shards []ShardStatus) uint64 {
+	h := fnv.New64a()
+	for _, sh := range shards {
+		h.Write(wire.MustMarshal(sh))
+	}
+	return h.Sum64()
+}
+
+// fetchStatus asks another box, for as long as it is not overdue.
+func (rp *statusReporter) fetchStatus(ctx context.Context, box ident.BoxID) (Status, error) {
+	ctx, cancel := rp.peers.WithCancelOnOverdue(ctx, box)
+	defer cancel()
+	var q statusRequest
+	cached := rp.peerShards.get(box)
+	if supported, _ := callOn(ctx, rp.loopQueue, func() (bool, error) { return rp.loop.heartbeats.stateOf(box).supportsShort, nil }); supported {
+		q.ShardsHash = hashShardStatuses(cached)
+	}
+	var r statusReply
+	if err := rp.rpc.Call(ctx, box, serviceStatus, q, &r); err != nil {
+		return Status{}, err
+	}
+	if r.ShardsUnchanged {
+		r.Shards = cached
+	}
+	rp.peerShards.put(box, r.Shards)
+	r.Shards = slices.Clone(r.Shards)
+	return r.Status, nil
+}
+
+func (rp *statusReporter) serve(ctx context.Context, from ident.BoxID, q statusRequest) (r statusReply, err error) {
+	r.Status, err = rp.Status(ctx)
+	if rp.circle.boxLevel(from) < 2 {
+		r.stripQuotaFields()
+	}
+	if r.ShardsUnchanged = q.ShardsHash != 0 && q.ShardsHash == hashShardStatuses(r.Shards); r.ShardsUnchanged {
+		r.Shards = nil
+	}
+	return r, err
+}

@@ -1,0 +1,197 @@
+package raftnode
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/kv"
+)
+
+// readLocal answers from a replica of this box. While that is of level 1, the digests of directories
+// follow from where it is; the term tells two branches of one era apart.
+func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) {
+	isLevel1, now := rep.level() < 2, rep.catalogClock()
+	var position []byte
+	err = s.withReadView(rep, func(v readView) error {
+		if now := s.now(); rep.isFallback() && !s.tokens.allowsFallback(now) || !s.tokens.admitView(now, v) {
+			return fmt.Errorf("%w: %w", ErrPartitioned, errReplicaBehind)
+		}
+		applied, open := v.statePos.Index, v.pendingDigest
+		// mutant: a folder's digest without what waits here
+		position = binary.BigEndian.AppendUint64(open[:], applied)
+		r, err = s.queryOrSearch(v.View, q, now)
+		return err
+	})
+	if isLevel1 {
+		_, term := rep.State.Applied()
+		r.setDigests(catalog.Digest{}.Extend(fmt.Append(position, uint64(s.id), rep.Members().Era, term)))
+	}
+	return r, err
+}
+
+// clampLimit returns how many rows one answer has at most.
+func clampLimit(limit int) int {
+	if limit <= 0 || limit > maxListRows {
+		return maxListRows
+	}
+	return limit
+}
+
+// queryCatalog reads one answer from a view, but for a search.
+func queryCatalog(v catalog.View, q readRequest, now catalog.Clock) (r readReply, err error) {
+	switch q.Kind {
+	case readStat:
+		var e catalog.Entry
+		if e, err = v.Stat(q.Path); err == nil {
+			r.Entries = []catalog.Entry{e}
+		}
+	case readList, readListReverse, readFind, readLookupName:
+		return queryDirectory(v, q)
+	case readVersions:
+		var e catalog.Entry
+		if e, err = v.Stat(q.Path); err == nil {
+			r.Versions = v.Versions(e.Node)
+		}
+	case readTrash:
+		r.Trash = v.ListTrash(q.Cursor, clampLimit(q.Limit))
+	case readLocks:
+		r.Locks = v.Locks(catalog.Clock{Time: now.Time, Date: cmp.Or(q.Date, now.Date)})
+	case readStats:
+		r.Stats = v.Stats()
+	case readLocate:
+		if found, ok := v.FindByIDPrefix(q.Prefix); ok {
+			r.Found = []catalog.SearchResult{found}
+		}
+	case readRules:
+		r.Rules = v.FormatState()
+	default:
+		err = errors.New("read: unknown kind")
+	}
+	return r, err
+}
+
+// queryDirectory answers a question about what is in a directory.
+func queryDirectory(v catalog.View, q readRequest) (r readReply, err error) {
+	dir, err := v.Stat(q.Path)
+	switch {
+	case err != nil:
+	case !dir.IsDir:
+		err = catalog.ErrNotDirectory
+	case q.Kind == readList:
+		r.Entries = v.List(dir.Node, q.Cursor, clampLimit(q.Limit))
+	case q.Kind == readListReverse:
+		r.Entries = v.ListReverse(dir.Node, q.Cursor, clampLimit(q.Limit))
+	case q.Kind == readFind:
+		r.Found = v.FindFiles(dir.Node, q.Query, clampLimit(q.Limit))
+	default:
+		if e, ok := v.LookupFolded(dir.Node, q.Cursor); ok {
+			r.Entries = []catalog.Entry{e}
+		}
+	}
+	return r, err
+}
+
+// serveRead answers another box from the replica here.
+func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q readRequest) (readReply, error) {
+	if q.Kind == readOutboxQuery {
+		return ss.serveOutboxQuery(q), nil
+	}
+	if ss.replicas.get(q.Shard) == nil || q.Shard == ident.CircleShard { // nor is a Space made for any number
+		return readReply{Code: codeNoReplica}, nil
+	}
+	s := ss.Space(q.Shard)
+	rep := s.localReplica()
+	if rep == nil {
+		return readReply{Code: codeNoReplica}, nil
+	}
+	applied, err := s.waitForRequestedIndex(ctx, rep, q)
+	var r readReply
+	switch {
+	case err != nil:
+	case q.Kind == readCheckToken:
+		r, err = s.checkTokenForPeer(ctx, rep, from, q)
+	default:
+		r, err = s.readForPeer(rep, from, q)
+	}
+	if err != nil { // that a name is missing was shown, too
+		r = readReply{Code: replyCodeOf(err), ShownScope: r.ShownScope, CoversShown: r.CoversShown}
+	}
+	r.Applied, r.Partitioned = applied, q.ShownScope != nil && rep.isPartitioned()
+	return r.truncateToFrame(), nil
+}
+
+// waitForRequestedIndex waits until the state here has what readers at the asking box have
+// seen, and returns up to where it then is. A box that has just begun does not know
+// what they saw: for it the newest must be here, or as much as can be had.
+func (s *Space) waitForRequestedIndex(ctx context.Context, rep *replica, q readRequest) (applied uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, readRetryTimeout/2)
+	defer cancel()
+	switch {
+	case q.AllowStale:
+		return 0, nil
+	case q.MinIndex > rep.LastLogPosition().Index && s.loop.barrier(ctx, s.id) == nil: // nothing newer was decided, but on a branch
+		return rep.AppliedIndex(), nil
+	case q.MinIndex > 0 && rep.waitForIndex(ctx, q.MinIndex) != nil:
+		return 0, errReplicaBehind
+	case q.MinIndex > 0:
+		return q.MinIndex, nil
+	}
+	if rep.isPartitioned() || s.loop.barrier(ctx, s.id) != nil {
+		return 0, nil
+	}
+	return rep.AppliedIndex(), nil
+}
+
+// readForPeer answers another box as its own replica would, with what it accepted on top.
+func (s *Space) readForPeer(rep *replica, from ident.BoxID, q readRequest) (r readReply, err error) {
+	if q.Kind == readSearch {
+		q.Limit = min(q.Limit, maxSearchResults)
+	}
+	err = s.withPeerReadView(rep, from, q, func(v readView) error {
+		if required, ok := decodeReadScope(q.RequiredScope); q.RequiredScope != nil && (!ok || v.checkStillCovers(required) != nil) {
+			return errReplicaBehind
+		}
+		r, err = s.queryOrSearch(v.View, q, rep.catalogClock())
+		v.addScopeToReply(q, &r)
+		return err
+	})
+	return r, err
+}
+
+// withPeerReadView is sight for another box.
+func (s *Space) withPeerReadView(rep *replica, from ident.BoxID, q readRequest, fn func(readView) error) error {
+	pending := s.pendingLayersOf(rep)
+	for _, b := range q.OwnWrites {
+		w, err := catalog.DecodeWrite(b)
+		if err != nil || w.ID.Box != from {
+			return errors.New("read: not a write of the box that asks")
+		}
+		pending.outboxWrites = append(pending.outboxWrites, w)
+	}
+	return rep.State.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
+		v, layer := pending.newReadView(rep, r, index, term), kv.NewLayer(r)
+		if _, err := applyToLayer(layer, index, pending.writes()); err != nil {
+			return err
+		}
+		v.Reader = layer
+		v.uncommitted = v.uncommittedRanges(pending.writes())
+		return fn(v)
+	})
+}
+
+func replyCodeOf(err error) string {
+	if errors.Is(err, errReplicaBehind) {
+		return codeBehind
+	}
+	for code, e := range replyCodeErrors() {
+		if errors.Is(err, e) {
+			return code
+		}
+	}
+	return codeNoReplica
+}

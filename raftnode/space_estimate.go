@@ -1,0 +1,89 @@
+package raftnode
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/maintenance/gc"
+	"redhen/raftnode/storage/manifest"
+)
+
+// servicePurgeEstimate is the service, of level 2, by which a box without a replica has another Weigh.
+const servicePurgeEstimate = "redhen/weigh/1"
+
+// maxEstimateNodes is how many nodes one purgeEstimateRequest names.
+const maxEstimateNodes = 4096
+
+type purgeEstimateRequest struct {
+	Shard ident.ShardID    `cbor:"1,keyasint"`
+	Nodes []catalog.NodeID `cbor:"2,keyasint"`
+}
+
+// purgeEstimateRow is one row of the answer: a content, or bytes that would be free.
+type purgeEstimateRow struct {
+	Content    *manifest.Fingerprint `cbor:"1,keyasint,omitempty"`
+	FreedBytes int64                 `cbor:"2,keyasint,omitempty"`
+}
+
+// EstimatePurge returns the contents that end with files or folders, and how many of their bytes nothing else in
+// this space has. Other spaces are not looked at: nobody is to learn what other people keep.
+func (s *Space) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (contents []manifest.Fingerprint, freed int64, err error) {
+	var list []purgeEstimateRow
+	if rep := s.localReplica(); rep != nil {
+		list, err = rep.estimatePurge(ctx, nodes)
+	} else {
+		list, err = s.estimatePurgeRemotely(ctx, nodes)
+	}
+	for _, w := range list {
+		if freed += w.FreedBytes; w.Content != nil {
+			contents = append(contents, *w.Content)
+		}
+	}
+	return contents, freed, err
+}
+
+func (r *replica) estimatePurge(ctx context.Context, nodes []catalog.NodeID) (list []purgeEstimateRow, err error) {
+	var estimator gc.ReclaimEstimator
+	for _, node := range nodes {
+		data, err := r.dataUnder(ctx, node, func(c manifest.Content) { list = append(list, purgeEstimateRow{Content: new(c.Fingerprint())}) })
+		if err != nil {
+			return nil, err
+		}
+		estimator.AddCandidate(data)
+	}
+	if err := r.visitCatalogChunks(ctx, estimator.RecordReference); err != nil {
+		return nil, err
+	}
+	_, freed := estimator.SelectCandidates(0, r.cfg.Chunks.SizeOf)
+	return append(list, purgeEstimateRow{FreedBytes: freed}), nil
+}
+
+func (s *Space) estimatePurgeRemotely(ctx context.Context, nodes []catalog.NodeID) (all []purgeEstimateRow, err error) {
+	ctx, cancel := context.WithTimeout(ctx, reclaimTimeout)
+	defer cancel()
+	for part := range slices.Chunk(nodes, maxEstimateNodes) {
+		var list []purgeEstimateRow
+		err = ErrSpaceNotFound
+		for _, box := range s.peers.SortByRTT(s.circle.holders(s.id)) {
+			if list, err = callList[purgeEstimateRow](ctx, s.circle, box, servicePurgeEstimate, purgeEstimateRequest{s.id, part}); err == nil {
+				break
+			}
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrPartitioned, err)
+		}
+		all = append(all, list...)
+	}
+	return all, nil
+}
+
+func (ss *spaceRegistry) servePurgeEstimate(ctx context.Context, _ ident.BoxID, call purgeEstimateRequest) ([]purgeEstimateRow, error) {
+	rep := ss.replicas.get(call.Shard)
+	if rep == nil || call.Shard == ident.CircleShard || ss.Space(call.Shard).localReplica() != rep {
+		return nil, errNoReplica
+	}
+	return rep.estimatePurge(ctx, call.Nodes)
+}

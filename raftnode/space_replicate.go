@@ -1,0 +1,148 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/manifest"
+)
+
+// replicateChunks makes a majority of the voters hold all chunks of a content, and returns
+// the replicas that do. A content without chunks needs none. A large one goes to no
+// more voters than are needed, the nearest: the line out of a house is thin, and the
+// others fetch from those while it arrives.
+func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ident.ReplicaID, error) {
+	if c == nil || len(c.Chunks) == 0 {
+		return nil, nil
+	}
+	var hs []chunk.Hash
+	for h, err := range manifest.Walk(ctx, *c, s.getChunk) { // a copy may be of what this box does not hold
+		if err != nil {
+			return nil, err
+		}
+		hs = append(hs, h)
+	}
+	m := s.membership()
+	var holders []ident.ReplicaID
+	// mutant: the name before the bytes
+	isLocal := s.contents.hasAllChunks(hs) // of a copy, this box may miss them
+	if isLocal {
+		holders = m.ReplicasOnBox(s.cfg.Box)
+	}
+	push, small := s.largeContentPush(m, hs, s.getChunk), c.Size <= chunksync.MaxBatchedChunkSize
+	if small {
+		push = s.smallContentPush(*c)
+	}
+	holders, err := s.pushToMajority(ctx, m, holders, small, push)
+	if err == nil {
+		return holders, nil
+	}
+	if len(holders) > 0 && !s.contents.lacksFreeSpaceFor(s.id, *c) { // at the next try this box may be the one that is missing
+		_ = s.contents.fetchMissing(ctx, s.id, s.circle.fetchSources(s.id, m.BoxesOfReplicas(holders)), hs)
+	}
+	if !isLocal && err == ErrPartitioned { // nobody else was there to ask
+		err = fmt.Errorf("%w: %w", ErrPartitioned, chunk.ErrMissing)
+	}
+	return nil, err
+}
+
+// pushFunc brings some chunks to a box. spare are the voters that are not sent them.
+type pushFunc func(ctx context.Context, to ident.BoxID, alternatives []ident.BoxID) error
+
+// smallContentPush is the pushing of a small content, which shares its round trips with others.
+func (s *Space) smallContentPush(c manifest.Content) pushFunc {
+	p := chunksync.SmallChunk{Hash: c.Chunks[0], Size: c.Size, SendEagerly: s.cfg.Chunks.TakeRecentlyAdded(c.Chunks[0])}
+	return func(ctx context.Context, to ident.BoxID, _ []ident.BoxID) error { return s.courier.Push(ctx, to, p) }
+}
+
+// largeContentPush is the pushing of a large content: the replicas that are not sent it fetch it from one that is.
+func (s *Space) largeContentPush(m confstate.Membership, hs []chunk.Hash, get chunksync.ChunkSource) pushFunc {
+	var learners []ident.BoxID
+	for id, box := range m.BoxByReplica {
+		if box != s.cfg.Box && !m.IsIncomingOrOutgoingVoter(id) {
+			learners = append(learners, box)
+		}
+	}
+	return func(ctx context.Context, to ident.BoxID, alternatives []ident.BoxID) error {
+		return s.pusher.push(ctx, pushRoute{s.id, to, alternatives, slices.Concat(alternatives, learners), get}, hs)
+	}
+}
+
+// pushToMajority pushes to voters until they are a majority with the holders: to all at once, or to as few as can be. It
+// returns who holds the chunks then, also after an error.
+func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, holders []ident.ReplicaID, all bool, push pushFunc) ([]ident.ReplicaID, error) {
+	ctx, cancel := context.WithCancel(chunksync.WithSpace(ctx, s.id))
+	defer cancel()
+	if s.circle.isKeeperSpace(s.id) {
+		ctx = transport.WithKeeperTraffic(ctx)
+	}
+	type pushResult struct {
+		box ident.BoxID
+		err error
+	}
+	to, last := s.pusher.rankTargets(s.otherVoterBoxes(m)), ErrPartitioned
+	var sending []ident.ReplicaID
+	results := make(chan pushResult, len(to))
+	for !m.IsMajority(holders) {
+		n := 0
+		for ; n < len(to) && (all || !m.IsMajority(slices.Concat(holders, sending))); n++ {
+			sending = append(sending, m.ReplicasOnBox(to[n])...)
+		}
+		targets, alternatives := to[:n], to[n:]
+		for _, box := range targets {
+			s.spawn(func(context.Context) { results <- pushResult{box, push(ctx, box, alternatives)} })
+		}
+		if to = alternatives; len(sending) == 0 {
+			return holders, last
+		}
+		p := <-results
+		sending = slices.DeleteFunc(sending, func(id ident.ReplicaID) bool { return m.BoxByReplica[id] == p.box })
+		switch {
+		case p.err == nil:
+			holders = append(holders, m.ReplicasOnBox(p.box)...)
+		case errors.Is(p.err, errTargetSlow): // it may be the only one after all
+			to = s.pusher.rankTargets(slices.Concat(to, []ident.BoxID{p.box}))
+		case !errors.Is(last, chunksync.ErrPeerDiskFull): // that can be helped
+			last = fmt.Errorf("%w: %w", ErrPartitioned, p.err)
+		}
+	}
+	slices.Sort(holders)
+	return holders, nil
+}
+
+// otherVoterBoxes returns the other boxes with a vote, the nearest first.
+func (s *Space) otherVoterBoxes(m confstate.Membership) []ident.BoxID {
+	var boxes []ident.BoxID
+	for id, box := range m.BoxByReplica {
+		if box != s.cfg.Box && m.IsIncomingOrOutgoingVoter(id) {
+			boxes = append(boxes, box)
+		}
+	}
+	slices.Sort(boxes)
+	return s.peers.SortByRTT(slices.Compact(boxes))
+}
+
+// membership is what this box knows of the space's replicas: from its own
+// replica, else from the placement.
+func (s *Space) membership() confstate.Membership {
+	if rep := s.localReplica(); rep != nil {
+		return *rep.Members()
+	}
+	m := confstate.EmptyMembership()
+	p, _ := s.circle.placement(s.id)
+	for _, r := range p.Replicas {
+		m.BoxByReplica[r.ID] = r.Box
+		if r.Role == placement.Voter {
+			m.RaftConf.Voters = append(m.RaftConf.Voters, uint64(r.ID))
+		}
+	}
+	return m
+}

@@ -1,0 +1,250 @@
+package kv
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	bolt "go.etcd.io/bbolt"
+
+	"redhen/provision/atomicfile"
+)
+
+// Snapshot describes a file that Copy wrote.
+type Snapshot struct {
+	Index, Term uint64   // of the last entry applied in it
+	Size        int64    // bytes of the file
+	Hash        [32]byte // SHA-256 of the file
+}
+
+// maxWriterTxBytes is how many bytes of entries a transaction of Copy writes.
+const maxWriterTxBytes = 8 << 20
+
+// WriteSnapshot flushes and writes the state as one compact, synced file that Open and
+// Replace accept. A file at path is replaced. Apply and Flush go on meanwhile.
+func (s *Store) WriteSnapshot(path string) (Snapshot, error) {
+	snap, err := s.writeSnapshot(path)
+	if err != nil {
+		return Snapshot{}, fmt.Errorf("copy state file: %w", s.reportIfDamaged(err))
+	}
+	return snap, nil
+}
+
+func (s *Store) writeSnapshot(path string) (Snapshot, error) {
+	s.dbMu.RLock()
+	defer s.dbMu.RUnlock()
+	view, err := s.flushAndView(func() {})
+	if err != nil {
+		return Snapshot{}, err
+	}
+	defer view.tx.Rollback()
+	at, err := view.copyTo(path)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	size, hash, err := HashFile(path)
+	return Snapshot{at.index, at.term, size, hash}, err
+}
+
+// flushedView is the file as it was after a flush, until tx ends.
+type flushedView struct {
+	tx          *bolt.Tx
+	records     *fileReader
+	checksumSum uint64
+}
+
+// copyTo writes the records, which must have their sum, to a new file.
+func (m flushedView) copyTo(path string) (at raftPosition, err error) {
+	err = recoverReadPanics(func() error {
+		if at, err = readPosition(m.tx); err != nil {
+			return err
+		}
+		got, err := writeStateFile(path, m.records, at)
+		if err == nil && got != m.checksumSum {
+			return errSumMismatch
+		}
+		return err
+	})
+	if err != nil {
+		os.Remove(path)
+	}
+	return at, err
+}
+
+// flushAndView flushes and returns exactly what was flushed; then runs before the next flush.
+func (s *Store) flushAndView(afterFlush func()) (m flushedView, err error) {
+	s.flushMu.Lock()
+	defer s.flushMu.Unlock()
+	if err := s.flushLocked(); err != nil {
+		return m, err
+	}
+	if err := s.checkNotRolledBack(); err != nil {
+		return m, err
+	}
+	afterFlush()
+	err = recoverBoltPanics(func() (err error) {
+		if m.tx, err = s.db.Begin(false); err == nil {
+			m.records, m.checksumSum = newFileReader(m.tx), s.checksumSum
+			m.records.aborting = &s.abortingScans
+		}
+		return err
+	})
+	if err != nil && m.tx != nil {
+		m.tx.Rollback()
+	}
+	return m, err
+}
+
+// writeStateFile writes a new file with r's entries, and returns their sum.
+func writeStateFile(path string, r Reader, at raftPosition) (uint64, error) {
+	w, err := newFileWriter(path)
+	if err != nil {
+		return 0, err
+	}
+	defer w.close()
+	for k, v := range r.Scan(nil, nil) {
+		if err := w.put(k, v); err != nil {
+			return 0, err
+		}
+	}
+	return w.checksumSum, w.finish(at)
+}
+
+// fileWriter fills a new file, best in ascending order of keys. Nothing is synced
+// before all is written: the file does not count until then.
+type fileWriter struct {
+	db          *bolt.DB
+	file        *os.File // db's
+	tx          *bolt.Tx
+	txBytes     int
+	checksumSum uint64
+	maxKey      []byte // the highest key
+}
+
+func newFileWriter(path string) (*fileWriter, error) {
+	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
+	options := boltOptions()
+	options.NoSync, options.NoGrowSync = true, true
+	var file *os.File
+	options.OpenFile = func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
+		file, err = os.OpenFile(name, flag, mode)
+		return file, err
+	}
+	db, err := openBolt(path, options)
+	if err != nil {
+		return nil, err
+	}
+	if err := db.Update(initBuckets); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return &fileWriter{db: db, file: file}, nil
+}
+
+// put adds a record, unless one has that key.
+func (w *fileWriter) put(k, v []byte) (err error) {
+	if w.tx == nil {
+		if w.tx, err = w.db.Begin(true); err != nil {
+			return err
+		}
+	}
+	b := w.tx.Bucket(dataBucket)
+	b.FillPercent = 0.95 // keys come behind the last
+	if bytes.Compare(k, w.maxKey) > 0 {
+		w.maxKey = append(w.maxKey[:0], k...)
+	} else if b.Get(k) != nil {
+		return nil
+	}
+	stored := withChecksum(k, v)
+	w.checksumSum += storedChecksum(stored)
+	if w.txBytes += len(k) + len(v); w.txBytes < maxWriterTxBytes {
+		return b.Put(k, stored)
+	}
+	w.txBytes = 0
+	err = errors.Join(b.Put(k, stored), w.tx.Commit())
+	w.tx = nil
+	return err
+}
+
+func (w *fileWriter) finish(at raftPosition) error {
+	if w.tx != nil {
+		if err := w.tx.Commit(); err != nil {
+			return err
+		}
+	}
+	err := w.db.Update(func(tx *bolt.Tx) error {
+		w.db.NoFreelistSync = tx.Size() < minLargeFileSize
+		return writePosition(tx, at, w.checksumSum)
+	})
+	if err != nil {
+		return err
+	}
+	writeRootChecksum(w.file)
+	return errors.Join(w.db.Sync(), w.db.Close())
+}
+
+func (w *fileWriter) close() {
+	if w.tx != nil {
+		w.tx.Rollback() // Close would wait for it
+	}
+	w.db.Close()
+}
+
+// HashFile returns the size of a file, whole or damaged, and its SHA-256.
+func HashFile(path string) (size int64, sum [32]byte, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return 0, sum, err
+	}
+	defer f.Close()
+	h := sha256.New()
+	if size, err = io.Copy(h, f); err != nil {
+		return 0, sum, err
+	}
+	return size, [32]byte(h.Sum(nil)), nil
+}
+
+// Replace verifies the file at path, which must be in the directory of the store,
+// and puts it in the place of the store's own: pending changes and the second copy go. It
+// waits for running Views. A file that fails the check changes nothing.
+func (s *Store) Replace(path string) error {
+	s.dbMu.Lock()
+	defer s.dbMu.Unlock()
+	if s.db == nil {
+		return ErrClosed
+	}
+	if err := verifyAndSyncFile(path); err != nil {
+		return fmt.Errorf("replace state file: %w", err)
+	}
+	if err := s.removeBackup(); err != nil { // it must not pass for a copy of the new one
+		return fmt.Errorf("replace state file: %w", err)
+	}
+	closeErr := s.closeFiles() // the old file's last words do not matter, but are told if the rest fails
+	if err := atomicfile.Rename(path, s.path); err != nil {
+		return fmt.Errorf("replace state file: %w", errors.Join(err, closeErr))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pending, s.inFlight, s.fatalErr = new(changeSet), nil, nil
+	if err := s.open(false); err != nil {
+		return fmt.Errorf("replace state file: %w", err)
+	}
+	return nil
+}
+
+// verifyAndSyncFile verifies and syncs a file that came from another box.
+func verifyAndSyncFile(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err := verifyFile(f); err != nil {
+		return err
+	}
+	return f.Sync()
+}

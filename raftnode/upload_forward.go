@@ -1,0 +1,219 @@
+package raftnode
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/network/chunksync"
+	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/transport"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+)
+
+// serviceFreeSpace is the service, of level 2, by which a box says how many bytes it has room for.
+// It clears its garbage away first where they are fewer than it is asked for.
+const serviceFreeSpace = "redhen/free/1"
+
+const (
+	// assumedLevel1FreeBytes is the room that a box of level 1 is taken to have: it says only when it is full.
+	assumedLevel1FreeBytes = 1 << 30
+	// Small files lie in log and state, and so take of a full box's reserve: smallFileReserveBytes bytes of it,
+	// and smallFileGraceBytes where something else has taken those. Each counts smallFileOverhead more than it has.
+	smallFileReserveBytes = 32 << 20
+	smallFileGraceBytes   = 1 << 20
+	smallFileOverhead     = 1 << 10
+)
+
+// freeSpaceRequest asks for the room of a space; without one, for that of the disk.
+type freeSpaceRequest struct {
+	Space     ident.ShardID `cbor:"1,keyasint,omitempty"`
+	WantBytes int64         `cbor:"2,keyasint,omitempty"`
+}
+
+func (rm *diskReclaimer) serveFreeSpace(ctx context.Context, _ ident.BoxID, call freeSpaceRequest) ([]int64, error) {
+	if call.Space == 0 {
+		return []int64{rm.cfg.Chunks.AvailableBytes()}, nil
+	}
+	if call.WantBytes > max(0, rm.quotas.remaining(call.Space).Bytes) {
+		_ = rm.clearGarbageFor(ctx, call.Space, call.WantBytes) // else there is what there is
+	}
+	return []int64{max(0, rm.quotas.remaining(call.Space).Bytes)}, nil
+}
+
+// queryFreeSpace returns the room of those boxes that tell it.
+func (rm *diskReclaimer) queryFreeSpace(ctx context.Context, boxes []ident.BoxID, call freeSpaceRequest) map[ident.BoxID]int64 {
+	timeout := statusTimeout
+	if call.WantBytes > 0 {
+		timeout = peer.CallTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	free := map[ident.BoxID]int64{}
+	var mu sync.Mutex // guards free
+	var all sync.WaitGroup
+	for _, box := range boxes {
+		all.Go(func() {
+			if reply, err := callList[int64](ctx, rm.circle, box, serviceFreeSpace, call); err == nil && len(reply) == 1 {
+				mu.Lock()
+				defer mu.Unlock()
+				free[box] = reply[0]
+			}
+		})
+	}
+	all.Wait()
+	return free
+}
+
+// isVoterMajority reports whether boxes are a majority of the space's voters.
+func (s *Space) isVoterMajority(boxes []ident.BoxID) bool {
+	m := s.membership()
+	var ids []ident.ReplicaID
+	for _, box := range boxes {
+		ids = append(ids, m.ReplicasOnBox(box)...)
+	}
+	return len(ids) > 0 && m.IsMajority(ids)
+}
+
+// voterFreeSpace returns the room of the other voters in reach; of none where those are too few.
+func (s *Space) voterFreeSpace(ctx context.Context, want int64) map[ident.BoxID]int64 {
+	boxes := slices.DeleteFunc(s.otherVoterBoxes(s.membership()), func(box ident.BoxID) bool { return !s.peers.MayBeOnline(box) })
+	if !s.isVoterMajority(boxes) {
+		return nil
+	}
+	free := s.reclaimer.queryFreeSpace(ctx, boxes, freeSpaceRequest{s.id, want})
+	for _, box := range boxes {
+		if s.circle.boxLevel(box) < 2 {
+			free[box] = assumedLevel1FreeBytes
+		}
+	}
+	return free
+}
+
+// majorityWithFreeSpace returns the boxes that have room for size bytes, if they are enough.
+func (s *Space) majorityWithFreeSpace(size int64, free map[ident.BoxID]int64) []ident.BoxID {
+	boxes := slices.DeleteFunc(slices.Sorted(maps.Keys(free)), func(box ident.BoxID) bool { return free[box] < size })
+	if !s.isVoterMajority(boxes) {
+		return nil
+	}
+	return boxes
+}
+
+// forwardingTargets returns other boxes that can keep size bytes without this one, nil when there are too few.
+func (s *Space) forwardingTargets(ctx context.Context, size int64) []ident.BoxID {
+	return s.majorityWithFreeSpace(size, s.voterFreeSpace(ctx, size))
+}
+
+// RemoteFreeBytes returns how many bytes other houses can keep without this one.
+func (s *Space) RemoteFreeBytes(ctx context.Context) (maxFree int64) {
+	free := s.voterFreeSpace(ctx, 0)
+	for _, size := range free {
+		if s.majorityWithFreeSpace(size, free) != nil {
+			maxFree = max(maxFree, size)
+		}
+	}
+	return maxFree
+}
+
+// CheckFits returns the error that UploadFor would end with for want of room, before a byte has come. Garbage
+// may go for the answer; no removed file does.
+func (s *Space) CheckFits(ctx context.Context, author ident.AccountID, size int64) error {
+	if err := s.checkQuota(author, size); err != nil || size <= chunk.MaxSize { // trying is no slower
+		return err
+	}
+	full := s.quotas.remaining(s.id).CheckFits(size)
+	if full == nil || s.forwardingTargets(ctx, size) != nil || s.hasContentOfSize(size) {
+		return nil
+	}
+	if _, err := s.reclaimer.planReclaim(ctx, author, reclaimGoal{s.id, size, size}); err != nil {
+		return s.reclaimer.diskFullError(full, err)
+	}
+	return nil
+}
+
+// hasContentOfSize reports whether the space has a content of just that size: the same bytes need no room again.
+func (s *Space) hasContentOfSize(size int64) (has bool) {
+	rep := s.localReplica()
+	return rep != nil && rep.State.View(func(r kv.Reader) error {
+		for c := range (catalog.View{Reader: r}).Contents() {
+			if has = c.Size == size; has {
+				break
+			}
+		}
+		return nil
+	}) == nil && has
+}
+
+// acceptsSmallFile reports whether a small file is taken although the disk here is full.
+func (s *Space) acceptsSmallFile(ctx context.Context, size int64) bool {
+	if s.forwardingTargets(ctx, size+smallFileOverhead) == nil {
+		return false
+	}
+	if s.cfg.Chunks.SpaceDeficit(0) <= smallFileReserveBytes {
+		s.reclaimer.smallFileGraceUsed.Store(0)
+		return true
+	}
+	return s.reclaimer.smallFileGraceUsed.Add(size+smallFileOverhead) <= smallFileGraceBytes
+}
+
+// chunkForwarder takes the chunks of an upload for which this box has no room to other houses.
+type chunkForwarder struct {
+	space    *Space
+	initOnce sync.Once
+
+	mu      sync.Mutex    // guards what follows
+	targets []ident.BoxID // each of them has all of hs; nil once they are too few
+	chunks  []chunk.Hash
+}
+
+// forward reports whether a chunk is on disk at enough other boxes. rest is how many bytes are yet to find room.
+func (p *chunkForwarder) forward(ctx context.Context, h chunk.Hash, b []byte, rest int64) bool {
+	p.initOnce.Do(func() { p.targets = p.space.forwardingTargets(ctx, rest) })
+	if ctx = chunksync.WithSpace(ctx, p.space.id); p.space.circle.isKeeperSpace(p.space.id) {
+		ctx = transport.WithKeeperTraffic(ctx)
+	}
+	var all sync.WaitGroup
+	p.mu.Lock()
+	for _, box := range p.targets {
+		all.Go(func() {
+			if p.space.chunkSync.PushFrom(ctx, box, []chunk.Hash{h}, func(context.Context, chunk.Hash) ([]byte, error) { return b, nil }) != nil {
+				p.dropTarget(box)
+			}
+		})
+	}
+	p.mu.Unlock()
+	all.Wait()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.targets != nil {
+		p.chunks = append(p.chunks, h)
+	}
+	return p.targets != nil
+}
+
+// forwardedBytes returns about how many went past.
+func (p *chunkForwarder) forwardedBytes() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return int64(len(p.chunks)) * chunk.MaxSize
+}
+
+// dropTarget goes on without a box.
+func (p *chunkForwarder) dropTarget(box ident.BoxID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.targets = slices.DeleteFunc(p.targets, func(b ident.BoxID) bool { return b == box }); !p.space.isVoterMajority(p.targets) {
+		p.targets = nil
+	}
+}
+
+// clearGarbageOnVoters has the other voters clear away what an upload left there that did not fit.
+func (s *Space) clearGarbageOnVoters() {
+	s.spawn(func(nodeCtx context.Context) {
+		s.reclaimer.queryFreeSpace(nodeCtx, s.otherVoterBoxes(s.membership()), freeSpaceRequest{s.id, lowDiskSpaceBytes})
+	})
+}
